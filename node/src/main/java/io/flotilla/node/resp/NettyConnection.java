@@ -33,9 +33,9 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Requests are decoded only while {@link #mayDecode} holds: the session is not stalled, the
- * socket accepts replies, and the next request has its {@link ConnectionMemory}. While decoding is
- * paused the socket is not read either, so TCP flow control makes the client wait. The exceptions
- * are {@link #mayBufferInDecoder} and {@link ReadAhead}. Every event that could release
+ * socket accepts replies, and the next request has passed {@link RequestAdmission}. While decoding
+ * is paused the socket is not read either, so TCP flow control makes the client wait. The
+ * exceptions are {@link #mayBufferInDecoder} and {@link ReadAhead}. Every event that could release
  * backpressure leads to {@link #pump}.
  */
 final class NettyConnection extends ChannelInboundHandlerAdapter implements Connection {
@@ -59,28 +59,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Replies of up to this size may wait for a later one, to save a write call. */
   private static final int MAX_WAITING_BYTES = 4 << 10;
 
-  /**
-   * The heap of an idle connection with its session, measured at 3.7 KiB, and one short request.
-   */
-  private static final long FIXED_BYTES = 5 << 10;
-
-  /** What TLS adds to that, measured at 5.1 KiB. */
-  private static final long TLS_BYTES = 6 << 10;
-
-  /** The objects of a pending request on its way to a shard, beyond those that its cost counts. */
-  private static final long PENDING_BYTES = 320;
-
-  /** Bytes buffered behind a blocked command: several times a socket's default receive buffer. */
-  private static final long MAX_BLOCKED_INPUT_BYTES = 1 << 20;
-
-  /** A request must grow by this much in two seconds while others wait for its memory. */
-  private static final long MIN_PROGRESS_BYTES = 16 << 10;
-
-  private static final int MAX_SLOW_TICKS = 20;
-
-  /** Five seconds: half of the time for which other requests wait in vain. */
-  private static final int MAX_IDLE_TICKS = 50;
-
   /** Connection states. Transitions only go forward. */
   private enum State {
     /** Requests are decoded and replied to. */
@@ -96,7 +74,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private final NettyLoop loop;
   private final RequestMemoryLimit requestMemory;
-  private final ConnectionMemory memory;
+  private final RequestAdmission admission;
   private final RequestDecoder decoder;
   private final ReplyMemoryLimit replies;
   private final ReadAhead readAhead;
@@ -123,31 +101,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Whether another thread is allocating the buffer for a huge argument. */
   private boolean growing;
 
-  /** Total cost of the requests passed to the handler and not yet released. */
-  private long inFlight;
-
-  /** Bytes that the session retains from released requests. */
-  private long retained;
-
-  /** The heap that requests occupy beyond {@link #inFlight} and {@link #retained}. */
-  private long extraHeapBytes;
-
-  /** The total heap that the next request waits for; 0 if it does not wait. */
-  private long wantedBytes;
-
-  /** The amounts last reported to {@link RequestMemoryLimit}. */
-  private long reported;
-
-  private long reportedInputBytes;
-  private long fixedBytes;
-
-  /** The input at the partial request's last progress, and the ticks since. */
-  private long progressBytes;
-
-  private int slowTicks;
-  private int idleTicks;
-  private long readsAtLastTick;
-
   private long reads;
   private volatile long bytesIn;
   private volatile long inputBytes;
@@ -157,17 +110,16 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     this.requestMemory = options.requestMemory();
     this.replies = options.replies();
     this.readAhead = new ReadAhead(requestMemory, options.sockets());
-    this.memory = new ConnectionMemory(requestMemory, loop, this::onMemoryWaitEnded);
+    this.admission = new RequestAdmission(requestMemory, loop, this::onMemoryWaitEnded);
     this.decoder =
         new RequestDecoder(
-            options.limits(), options.sockets(), this::admits, options.authenticated());
+            options.limits(), options.sockets(), admission::admits, options.authenticated());
   }
 
   /** Binds the connection to its socket and opens its session. */
   void open(Channel socket, RespServer.Sessions sessions) {
     channel = socket;
-    fixedBytes = FIXED_BYTES + (isEncrypted() ? TLS_BYTES : 0);
-    requestMemory.connections.add(fixedBytes);
+    admission.open(isEncrypted());
     output = new PacedOutput(socket, loop, replies, this::progressed);
     handler = sessions.open(this);
     loop.add(this);
@@ -276,14 +228,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     output().tick();
     if (state == State.OPEN) {
-      memory.tick();
-      dropIfSlow();
-      releaseIfIdle();
+      admission.tick();
+      if (admission.checkSlowRequest(decoder.heapBytes() > 0 && mayDecode(), bytesIn)) {
+        decoder.drop(ConnectionHandler.Drop.OVERLOADED);
+      }
+      if (admission.checkIdleTransaction(mayDecode(), reads)) {
+        handler().releaseMemory();
+      }
       checkProgress();
     }
     if (inputEnded
         && state == State.OPEN
-        && !memory.isWaiting()
+        && !admission.isWaitingForPool()
         && output().isEmpty()
         && !output().isFull()
         && ++quietTicks > HALF_CLOSE_TIMEOUT_TICKS) {
@@ -295,27 +251,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       flush();
     } else if (output().unsentBytes() > 0) {
       handler().tick(); // the limits on unread replies still apply
-    }
-  }
-
-  /** An open transaction must not keep others waiting while its client does nothing. */
-  private void releaseIfIdle() {
-    idleTicks =
-        retained > 0 && inFlight == 0 && mayDecode() && reads == readsAtLastTick
-            ? idleTicks + 1
-            : 0;
-    readsAtLastTick = reads;
-    if (idleTicks >= MAX_IDLE_TICKS && memory.isWantedByOthers()) {
-      handler().releaseMemory();
-    }
-  }
-
-  private void dropIfSlow() {
-    if (decoder.heapBytes() == 0 || !mayDecode() || bytesIn - progressBytes >= MIN_PROGRESS_BYTES) {
-      progressBytes = bytesIn;
-      slowTicks = 0;
-    } else if (++slowTicks >= MAX_SLOW_TICKS && memory.isWantedByOthers()) {
-      decoder.drop(ConnectionHandler.Drop.OVERLOADED);
     }
   }
 
@@ -347,12 +282,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     loop.remove(this);
     readAhead.discard();
     output().discard();
-    inFlight = 0;
-    memory.close();
-    requestMemory.connections.add(-fixedBytes);
-    requestMemory.input.add(-reportedInputBytes);
-    requestMemory.count(-reported);
-    reported = 0;
+    admission.close();
     handler().closed();
   }
 
@@ -377,9 +307,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         if (request == RequestDecoder.DROPPED) {
           handler().dropped(decoder.dropReason());
         } else {
-          inFlight += withOverhead(decoder.cost());
-          extraHeapBytes += PENDING_BYTES;
-          slowTicks = 0;
+          admission.started(decoder.cost());
           handler().request(request, decoder.cost());
         }
       }
@@ -397,12 +325,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     decoder.releaseInput();
     report();
-    if (state == State.OPEN
-        && wantedBytes > 0
-        && inFlight == 0
-        && !memory.isWaiting()
-        && !memory.await(wantedBytes)) {
-      wantedBytes = 0;
+    if (state == State.OPEN && !admission.awaitMemory()) {
       decoder.drop(ConnectionHandler.Drop.OUT_OF_MEMORY);
       loop.execute(this::pumpAndFlush);
     }
@@ -413,31 +336,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     if (!inputEnded) {
       updateAutoRead();
-    } else if (inFlight == 0 && mayDecode() && readAhead.isEmpty()) { // so no request is left
-      closeAfterReplies();
+    } else if (!admission.hasRequestsInFlight() && mayDecode() && readAhead.isEmpty()) {
+      closeAfterReplies(); // no request is left
     }
-  }
-
-  /** A request without memory waits for the connection's earlier ones, and then for the pool. */
-  private boolean admits(long requestBytes, boolean isOneWord) {
-    long totalBytes = heapBytesWith(requestBytes);
-    if (memory.tryReserve(totalBytes, retained + requestBytes, inFlight > 0)
-        || (isOneWord && inFlight == 0)) {
-      return true;
-    }
-    wantedBytes = totalBytes;
-    return false;
-  }
-
-  private long heapBytesWith(long requestBytes) {
-    return inFlight
-        + retained
-        + extraHeapBytes
-        + (requestBytes == 0 ? 0 : withOverhead(requestBytes) + PENDING_BYTES);
   }
 
   private void onMemoryWaitEnded(boolean isReserved) {
-    wantedBytes = 0;
     if (!isReserved) {
       decoder.drop(ConnectionHandler.Drop.OVERLOADED);
     }
@@ -459,11 +363,6 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     decodingScheduled = false;
     pumpAndFlush();
-  }
-
-  /** A dropped or malformed request has no cost and is not in flight. */
-  private static long withOverhead(long cost) {
-    return cost == 0 ? 0 : cost + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES;
   }
 
   /**
@@ -494,8 +393,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         && !stalled
         && !growing
         && !output().isFull()
-        && inFlight < requestMemory.maxPerConnectionBytes()
-        && wantedBytes == 0;
+        && admission.acceptsRequests();
   }
 
   /**
@@ -504,15 +402,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private boolean mayBufferInDecoder() {
     return (stalled || readAhead.isNeededAt(decoder.position()))
-        && decoder.unread() + readAhead.bytes() < maxBufferedBytes();
-  }
-
-  /** A blocked client's input can stay indefinitely, so it leaves half of the memory to others. */
-  private long maxBufferedBytes() {
-    if (blocked && requestMemory.input.bytes() < requestMemory.inputLimitBytes() / 2) {
-      return MAX_BLOCKED_INPUT_BYTES;
-    }
-    return requestMemory.isInputFull() ? ConnectionMemory.OWN_BYTES : RequestLimits.MAX_LINE_BYTES;
+        && decoder.unread() + readAhead.bytes() < admission.maxBufferedBytes(blocked);
   }
 
   private boolean mayReadAhead() {
@@ -522,17 +412,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   private void report() {
-    long inDecoder = decoder.unread() + decoder.bufferedBytes();
-    inputBytes = inDecoder + readAhead.bytes();
-    long held = inFlight + retained + inDecoder;
-    if (held != reported) {
-      requestMemory.count(held - reported);
-      reported = held;
-    }
-    long windowBytes = Math.max(0, decoder.windowBytes() - ConnectionMemory.OWN_BYTES);
-    requestMemory.input.add(windowBytes - reportedInputBytes);
-    reportedInputBytes = windowBytes;
-    memory.set(heapBytesWith(decoder.heapBytes()));
+    inputBytes = decoder.unread() + decoder.bufferedBytes() + readAhead.bytes();
+    admission.report(decoder);
   }
 
   private void updateAutoRead() {
@@ -583,11 +464,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public void releaseRequest(long cost) {
-    inFlight -= withOverhead(cost);
-    extraHeapBytes -= cost == 0 ? 0 : PENDING_BYTES;
-    wantedBytes = memory.isWaiting() ? wantedBytes : 0;
+    admission.released(cost);
     quietTicks = 0;
-    if (!pumping && state == State.OPEN && (isPaused() || inFlight == 0)) {
+    if (!pumping && state == State.OPEN && (isPaused() || !admission.hasRequestsInFlight())) {
       report();
       if ((inputEnded || isPaused()) && mayDecode()) {
         loop.execute(this::pumpAndFlush);
@@ -604,7 +483,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public void retain(long deltaBytes) {
-    retained += deltaBytes;
+    admission.retain(deltaBytes);
     if (!pumping && state == State.OPEN) {
       report();
     }
@@ -612,15 +491,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public void addHeap(long deltaBytes) {
-    extraHeapBytes += deltaBytes;
+    admission.addHeap(deltaBytes);
   }
 
   @Override
   public boolean tryReserve(long moreBytes) {
-    long totalBytes = heapBytesWith(decoder.heapBytes()) + moreBytes;
-    return state != State.OPEN
-        || memory.tryReserve(totalBytes, retained + moreBytes, false)
-        || memory.mayOverdraw(totalBytes);
+    return state != State.OPEN || admission.tryReserve(moreBytes, decoder.heapBytes());
   }
 
   private void pumpAndFlush() {
@@ -743,7 +619,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   @Override
   public long requestBytes() {
-    return inFlight + retained + decoder.unread() + decoder.bufferedBytes() + readAhead.bytes();
+    return admission.heldBytes() + decoder.unread() + decoder.bufferedBytes() + readAhead.bytes();
   }
 
   @Override
