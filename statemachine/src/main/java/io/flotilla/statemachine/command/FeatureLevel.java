@@ -224,8 +224,14 @@ public final class FeatureLevel {
   /** From this level on, an archive's URL can select encryption and virtual-hosted addressing. */
   public static final int S3_OPTIONS = 5;
 
+  /** From this level on, a command that may run on a full heap fails if it would add data there. */
+  public static final int CHECKED_GROWTH = 6;
+
+  /** From this level on, the size of the script cache follows the entries' budgets. */
+  public static final int SIZED_SCRIPT_CACHE = 6;
+
   /** The newest level that this version supports. */
-  public static final int NEWEST = 5;
+  public static final int NEWEST = 6;
 
   private FeatureLevel() {}
 

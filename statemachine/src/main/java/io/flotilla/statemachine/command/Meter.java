@@ -109,6 +109,14 @@ public final class Meter {
     countStored(bytes);
   }
 
+  /** Checks that the heap is free for this many further stored bytes, without reserving them. */
+  public void checkFree(long bytes) {
+    if (bytes > 0 && grownBytes + pinnedBytes() + bytes > limits.freeBytes) {
+      chargeRejection(bytes);
+      throw new CommandException(OUT_OF_MEMORY);
+    }
+  }
+
   /** Reserves all or part of a reply, with this many elements and total bytes. */
   public void reply(long elements, long bytes) {
     long more = product(elements, ReplySize.ELEMENT_BYTES) + Math.min(bytes, MAX_AMOUNT);
@@ -434,12 +442,8 @@ public final class Meter {
   }
 
   private void checkGrowth(long moreBytes) {
-    long total = grownBytes + pinnedBytes() + moreBytes;
-    if (total > limits.freeBytes) {
-      chargeRejection(moreBytes);
-      throw new CommandException(OUT_OF_MEMORY);
-    }
-    if (total - argumentBytes > limits.growthBytes) {
+    checkFree(moreBytes);
+    if (grownBytes + pinnedBytes() + moreBytes - argumentBytes > limits.growthBytes) {
       chargeRejection(moreBytes);
       throw new CommandException(
           "OOM command not allowed: one command, script or transaction may store "

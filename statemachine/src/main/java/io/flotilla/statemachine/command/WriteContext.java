@@ -29,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  * }</pre>
  */
 public final class WriteContext extends ReadContext {
+  private static final long TTL_BYTES = 24;
 
   private static final Reply WAITS = new Reply.Waits();
 
@@ -207,6 +208,21 @@ public final class WriteContext extends ReadContext {
    */
   public boolean expireAt(byte[] key, long expiresAtMillis) {
     return keyspace().setExpiresAt(key, expiresAtMillis, "expire");
+  }
+
+  /**
+   * Throws if the heap is full. A command without DENYOOM calls this before it adds about this many
+   * bytes, because nothing else keeps it from filling the heap.
+   */
+  public void checkFree(long bytes) {
+    if (featureLevel() >= FeatureLevel.CHECKED_GROWTH) {
+      meter().checkFree(bytes);
+    }
+  }
+
+  /** Calls {@link #checkFree} for a TTL, unless the key has one. */
+  public void checkFreeForTtl(byte[] key) {
+    checkFree(expiresAtMillis(key) == Expirable.NEVER ? TTL_BYTES : 0);
   }
 
   /** Clears a key's TTL with the event {@code persist}; returns whether the key exists. */

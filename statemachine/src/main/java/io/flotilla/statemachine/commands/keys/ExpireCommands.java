@@ -146,6 +146,7 @@ final class ExpireCommands {
     if (expiresAtMillis <= context.nowMillis()) {
       context.remove(key);
     } else {
+      context.checkFreeForTtl(key);
       context.expireAt(key, expiresAtMillis);
     }
     return Reply.ONE;

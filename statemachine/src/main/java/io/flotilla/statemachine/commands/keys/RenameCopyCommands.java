@@ -86,6 +86,7 @@ final class RenameCopyCommands {
   }
 
   private static void moveValue(WriteContext context, byte[] from, byte[] to) {
+    context.checkFree(context.exists(to) ? 0 : to.length - from.length);
     long expiresAtMillis = context.expiresAtMillis(from);
     Value value = context.take(from);
     if (value == null) {
@@ -150,6 +151,7 @@ final class RenameCopyCommands {
     if (!context.exists(key) || destination.exists(key)) {
       return Reply.ZERO;
     }
+    context.checkFree(destination.size() == 0 ? 1 : 0); // its first key allocates its tables
     long expiresAtMillis = context.expiresAtMillis(key);
     destination.putSilently(key, requireNonNull(context.take(key)), expiresAtMillis);
     context.notifyEvent(NotificationClass.GENERIC, "move_from", key);

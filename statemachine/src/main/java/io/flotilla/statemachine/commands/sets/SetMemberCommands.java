@@ -133,6 +133,7 @@ final class SetMemberCommands {
     if (Arrays.equals(sourceKey, targetKey)) {
       return Reply.ONE;
     }
+    context.checkFree((long) member.length + (target == null ? targetKey.length : 0) + 1);
     source.remove(member);
     context.changed(sourceKey, source, NotificationClass.SET, "srem");
     if (target == null) {

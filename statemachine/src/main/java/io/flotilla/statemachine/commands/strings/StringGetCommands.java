@@ -128,6 +128,7 @@ final class StringGetCommands {
       if (expire.isAbsolute() && expiresAtMillis <= now) {
         context.remove(key);
       } else {
+        context.checkFreeForTtl(key);
         context.expireAt(key, expiresAtMillis);
       }
     } else if (persists && context.expiresAtMillis(key) != Expirable.NEVER) {
