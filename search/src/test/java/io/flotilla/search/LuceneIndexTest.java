@@ -28,6 +28,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
@@ -104,6 +105,24 @@ final class LuceneIndexTest {
         assertThat(result.get()).startsWith("50").isEqualTo(expected);
       }
     }
+  }
+
+  @Test
+  void openSegmentsAreCountedAndMergedAboveTheLimit() throws IOException {
+    close();
+    AtomicLong used = new AtomicLong();
+    resources =
+        new IndexResources(new IndexingHeap(64 << 20, () -> 0, used::addAndGet), () -> false);
+    open();
+    for (int i = 0; i < 30; i++) {
+      put("k" + i, "t", "x");
+      long segments = segments(leaf -> true);
+      assertThat(segments).isBetween(1L, 2L);
+      assertThat(used.get()).isGreaterThan(segments * IndexResources.segmentBytes(1));
+    }
+    assertThat(search("FT.SEARCH i * LIMIT 0 0")).containsExactly("30");
+    index.abort();
+    assertThat(used).hasValue(0);
   }
 
   @Test

@@ -95,6 +95,11 @@ public final class MemoryPool {
     }
   }
 
+  /** The size of the whole heap. */
+  public long heapBytes() {
+    return heapBytes;
+  }
+
   /** The counted size of all replicas on this node. */
   public long dataBytes() {
     return dataBytes.get();

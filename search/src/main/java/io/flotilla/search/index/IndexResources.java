@@ -16,7 +16,8 @@ import java.util.logging.Logger;
  * The heap and the merge threads that all indexes of a node share. Thread-safe.
  *
  * <p>The heap has three equal parts: one for the buffers of any index, one that is divided evenly
- * among the buffers of all indexes, and one for cached files.
+ * among the buffers of all indexes, and one for cached files. Open segments come on top of that;
+ * once they take as much as all three, small indexes keep few of them.
  */
 public final class IndexResources implements Closeable {
   /** Lucene reports optional JVM features here. Retained because loggers are weakly referenced. */
@@ -24,6 +25,11 @@ public final class IndexResources implements Closeable {
 
   /** Bounds the time for which a flush delays searches. */
   private static final long MAX_BUFFER_BYTES = 16 << 20;
+
+  /** The heap of an open segment, and of each of its fields, as measured. */
+  private static final long SEGMENT_BYTES = 8 << 10;
+
+  private static final long FIELD_BYTES = 800;
 
   private static final int IDLE_THREAD_SECONDS = 30;
 
@@ -35,6 +41,7 @@ public final class IndexResources implements Closeable {
   private final AtomicInteger accounts = new AtomicInteger();
   private final AtomicLong totalBuffered = new AtomicLong();
   private final AtomicLong totalCached = new AtomicLong();
+  private final AtomicLong totalOpen = new AtomicLong();
   private final ExecutorService shortMerges = threads("search-merge-");
   private final ExecutorService longMerges = threads("search-long-merge-");
 
@@ -59,6 +66,11 @@ public final class IndexResources implements Closeable {
             new ThreadPoolExecutor.DiscardPolicy());
     pool.allowCoreThreadTimeOut(true);
     return pool;
+  }
+
+  /** The heap of an open segment with this many fields. */
+  public static long segmentBytes(int fields) {
+    return SEGMENT_BYTES + fields * FIELD_BYTES;
   }
 
   long heapBytes() {
@@ -93,6 +105,7 @@ public final class IndexResources implements Closeable {
   final class Account {
     private long buffered;
     private long cached;
+    private long open;
 
     Account() {
       accounts.incrementAndGet();
@@ -106,6 +119,16 @@ public final class IndexResources implements Closeable {
       cached = cachedBytes;
     }
 
+    void updateSegments(long openBytes) {
+      totalOpen.addAndGet(openBytes - open);
+      heap.usage().accept(openBytes - open);
+      open = openBytes;
+    }
+
+    boolean areSegmentsOverLimit() {
+      return totalOpen.get() > heap.limitBytes();
+    }
+
     boolean mustFlush() {
       return buffered > MAX_BUFFER_BYTES
           || (totalBuffered.get() > partBytes() && buffered > partBytes() / accounts.get());
@@ -113,6 +136,7 @@ public final class IndexResources implements Closeable {
 
     void close() {
       update(0, 0);
+      updateSegments(0);
       accounts.decrementAndGet();
     }
   }

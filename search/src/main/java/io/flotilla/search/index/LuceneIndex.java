@@ -42,6 +42,11 @@ public final class LuceneIndex implements Closeable {
   /** A value is large if its size times the number of fields, which may all index it, is this. */
   private static final long LARGE_VALUE_BYTES = 256 << 10;
 
+  /** An index of up to this size can be merged while its writes wait. */
+  private static final long SMALL_INDEX_BYTES = 4 << 20;
+
+  private static final int FEW_SEGMENTS = 2;
+
   private final IndexDefinition definition;
   private final DocumentLimits limits;
   private final IndexResources resources;
@@ -89,6 +94,7 @@ public final class LuceneIndex implements Closeable {
       throw e;
     }
     heap = resources.new Account();
+    heap.updateSegments(overlay.readerBytes());
   }
 
   /** Opens an index. It is empty if its files are damaged, or of another version or definition. */
@@ -229,13 +235,25 @@ public final class LuceneIndex implements Closeable {
     }
   }
 
+  /** The segments of small indexes can take far more heap than their documents. */
   private void reopen() throws IOException {
+    openChanges();
+    if (heap.areSegmentsOverLimit()
+        && overlay.reader().leaves().size() > FEW_SEGMENTS
+        && overlay.fileBytes() <= SMALL_INDEX_BYTES) {
+      writer.forceMerge(1);
+      openChanges();
+    }
+  }
+
+  private void openChanges() throws IOException {
     DirectoryReader reader = DirectoryReader.openIfChanged(overlay.reader(), writer);
     if (reader != null) {
       Overlay previous = overlay;
       overlay = new Overlay(reader, previous);
       files.flushed(previous.valueBytes());
       previous.close();
+      heap.updateSegments(overlay.readerBytes());
     }
     heap.update(0, files.ramBytesUsed());
   }

@@ -60,6 +60,7 @@ final class Overlay implements Closeable {
   private final KeyLookup lookup;
   private final Map<BytesRef, Entry> changes = new HashMap<>();
   private long fileBytes;
+  private long readerBytes;
   private long valueBytes;
   private long bytes;
   private int searchables;
@@ -71,7 +72,18 @@ final class Overlay implements Closeable {
     this.lookup = new KeyLookup(reader, previous == null ? null : previous.lookup);
     for (LeafReaderContext leaf : reader.leaves()) {
       fileBytes += ((SegmentReader) leaf.reader()).getSegmentInfo().sizeInBytes();
+      readerBytes += IndexResources.segmentBytes(leaf.reader().getFieldInfos().size());
     }
+  }
+
+  /** The heap of the reader's open segments. */
+  long readerBytes() {
+    return readerBytes;
+  }
+
+  /** The size of the reader's files. */
+  long fileBytes() {
+    return fileBytes;
   }
 
   DirectoryReader reader() {
