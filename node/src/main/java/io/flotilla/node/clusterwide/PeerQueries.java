@@ -26,6 +26,7 @@ import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Future;
 import java.util.function.BiFunction;
 import java.util.function.Function;
 import java.util.function.Predicate;
@@ -216,7 +217,7 @@ public final class PeerQueries {
     } else {
       session
           .feature(QueryQueue.class, QueryQueue::new)
-          .add(() -> gather(session, query, argv, others), merge, callback);
+          .add(() -> gather(session, query, argv, others, callback), merge, callback);
     }
   }
 
@@ -233,7 +234,7 @@ public final class PeerQueries {
       ReplyCallback callback) {
     session
         .feature(QueryQueue.class, QueryQueue::new)
-        .add(() -> gather(session, query, argv.get(), node -> true), merge, callback);
+        .add(() -> gather(session, query, argv.get(), node -> true, callback), merge, callback);
   }
 
   private void askHere(
@@ -269,10 +270,19 @@ public final class PeerQueries {
 
   /** Runs the local handler first, so that invalid arguments reach no other node. */
   private CompletableFuture<List<List<byte[]>>> gather(
-      Session session, Query query, byte[][] argv, Predicate<NodeId> others) {
+      Session session,
+      Query query,
+      byte[][] argv,
+      Predicate<NodeId> others,
+      ReplyCallback callback) {
     List<CompletableFuture<Optional<List<byte[]>>>> answers = new ArrayList<>();
     try {
-      answers.add(answerHere(session, query, argv).thenApply(Optional::of));
+      CompletableFuture<List<byte[]>> own = answerHere(session, query, argv);
+      answers.add(own.thenApply(Optional::of));
+      if (own.state() == Future.State.SUCCESS) {
+        callback.holdsReplyBytes(
+            encodedBytes(own.resultNow()) * (1 + otherNodes(session.context()).size()));
+      }
     } catch (CommandException e) {
       return CompletableFuture.failedFuture(e);
     }

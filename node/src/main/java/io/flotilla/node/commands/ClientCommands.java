@@ -161,6 +161,7 @@ final class ClientCommands {
 
   private static Reply setName(Session session, byte[][] argv) {
     Reply error = ClientNames.error(argv[2]);
+    error = error != null ? error : ClientNames.reserve(session, "name", argv[2]);
     if (error != null) {
       return error;
     }
@@ -175,6 +176,7 @@ final class ClientCommands {
       return Reply.error("ERR Unrecognized option '" + option + "'");
     }
     Reply error = ClientNames.error(attribute, argv[3]);
+    error = error != null ? error : ClientNames.reserve(session, attribute, argv[3]);
     if (error != null) {
       return error;
     }

@@ -8,9 +8,11 @@ import io.flotilla.node.session.ClientState;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
-import java.io.ByteArrayOutputStream;
+import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Predicate;
@@ -24,6 +26,8 @@ import java.util.function.Predicate;
  */
 public final class ClientList {
   private static final Reply NO_SUCH_CLIENT = Reply.error("ERR No such client");
+  private static final String TOO_LARGE =
+      "OOM the list of clients is larger than the memory that is free now; select fewer clients";
 
   private ClientList() {}
 
@@ -53,21 +57,32 @@ public final class ClientList {
 
   private static byte[] list(Request request) {
     Predicate<Session> filter = ClientSelector.forList(request);
-    StringBuilder lines = new StringBuilder();
+    List<byte[]> lines = new ArrayList<>();
+    long bytes = 0;
     for (Session each : covered(request)) {
       if (filter.test(each)) {
-        lines
-            .append(isCaller(each, request) ? callerLine(each, request.argv()) : line(each))
-            .append('\n');
+        String line = isCaller(each, request) ? callerLine(each, request.argv()) : line(each);
+        lines.add(Ascii.bytes(line + "\n"));
+        bytes += line.length();
+        if (!request.context().pool().hasRoomForCopy(2 * bytes)) {
+          throw new CommandException(TOO_LARGE);
+        }
       }
     }
-    return lines.toString().getBytes(StandardCharsets.ISO_8859_1);
+    return concatenated(lines);
   }
 
   private static Reply joined(List<List<byte[]>> answers) {
-    ByteArrayOutputStream lines = new ByteArrayOutputStream();
-    answers.forEach(each -> lines.writeBytes(each.getFirst()));
-    return new Reply.Verbatim("txt", lines.toByteArray());
+    return new Reply.Verbatim("txt", concatenated(answers.stream().map(List::getFirst).toList()));
+  }
+
+  private static byte[] concatenated(List<byte[]> parts) {
+    if (parts.size() == 1) {
+      return parts.getFirst();
+    }
+    ByteBuffer all = ByteBuffer.allocate(parts.stream().mapToInt(part -> part.length).sum());
+    parts.forEach(all::put);
+    return all.array();
   }
 
   /** Each char represents one byte, because user names are binary strings. */

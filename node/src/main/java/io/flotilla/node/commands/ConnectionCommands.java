@@ -8,6 +8,7 @@ import static io.flotilla.statemachine.command.CommandFlag.NO_AUTH;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.resp.Protocol;
+import io.flotilla.node.session.ClientNames;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.HelloArguments;
@@ -199,6 +200,10 @@ final class ConnectionCommands {
       return NOT_AUTHENTICATED;
     }
     if (name != null) {
+      Reply noMemory = ClientNames.reserve(session, "name", name);
+      if (noMemory != null) {
+        return noMemory;
+      }
       session.client().name(name);
     }
     session.client().protocol(protocol);

@@ -9,11 +9,14 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTrait;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /** A command with its dispatch attributes and statistics. */
 public final class BoundCommand {
+  private static final long SMALL_REPLY_BYTES = 16 << 10;
+
   private final Command command;
   private final @Nullable CommandRunner runner;
   private final RequestGate[] permissionGates;
@@ -37,6 +40,9 @@ public final class BoundCommand {
   private final LongAdder rejected = new LongAdder();
   private final LongAdder failed = new LongAdder();
   private final LongAdder slow = new LongAdder();
+
+  /** Has a bit for each number of arguments with which a node command has had a large reply. */
+  private final AtomicLong largeForms = new AtomicLong();
 
   BoundCommand(Command command, @Nullable CommandRunner runner, List<RequestGate> gates) {
     this.permissionGates = gatesOf(command, Stage.PERMISSIONS, gates);
@@ -70,6 +76,22 @@ public final class BoundCommand {
     return gates.stream()
         .filter(gate -> gate.stage() == stage && gate.appliesTo(command))
         .toArray(RequestGate[]::new);
+  }
+
+  /** Records the size of a node command's reply, or of a part of it. */
+  void recordReply(ClientRequest request, long bytes) {
+    if (bytes - request.cost() > SMALL_REPLY_BYTES) {
+      largeForms.updateAndGet(forms -> forms | formOf(request));
+    }
+  }
+
+  /** Whether this request's reply is likely to be much larger than the request. */
+  boolean expectsLargeReply(ClientRequest request) {
+    return (largeForms.get() & formOf(request)) != 0;
+  }
+
+  private static long formOf(ClientRequest request) {
+    return 1L << Math.min(request.arguments().length, Long.SIZE - 1);
   }
 
   /** The command. */

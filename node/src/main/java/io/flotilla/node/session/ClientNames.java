@@ -1,14 +1,56 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.HashMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Validates the names that a client gives to its connection and its library. */
-public final class ClientNames {
+/** Validates the names that a client gives to its connection and its library, and reserves them. */
+public final class ClientNames implements SessionFeature {
   /** ACL LOG, SLOWLOG and CLIENT LIST copy a client's name and library for each entry. */
   private static final int MAX_BYTES = 4096;
 
-  private ClientNames() {}
+  /** A name of up to this length is part of the connection's fixed memory. */
+  private static final int UNCOUNTED_BYTES = 128;
+
+  private static final Reply.Error NO_MEMORY =
+      Reply.error("OOM the node has no memory for further long client names");
+
+  private final MemoryPool pool;
+  private final Reservation memory;
+  private final Map<String, Integer> lengths = new HashMap<>();
+
+  private ClientNames(Session session) {
+    pool = session.context().pool();
+    memory = pool.open(MemoryUse.CONNECTIONS);
+  }
+
+  /** Reserves the new value of an attribute and returns null, or returns the client's error. */
+  public static Reply.@Nullable Error reserve(Session session, String attribute, byte[] name) {
+    return name.length <= UNCOUNTED_BYTES
+        ? null
+        : session.feature(ClientNames.class, ClientNames::new).reserve(attribute, name.length);
+  }
+
+  /** Names leave a quarter of the memory to new connections. */
+  private Reply.@Nullable Error reserve(String attribute, int length) {
+    int moreBytes = length - lengths.getOrDefault(attribute, 0);
+    long spareBytes = pool.limitBytes(memory.use()) / 4;
+    if (moreBytes > 0 && moreBytes + spareBytes > pool.remainingBytes(memory.use())) {
+      return NO_MEMORY;
+    }
+    memory.add(moreBytes);
+    lengths.put(attribute, length);
+    return null;
+  }
+
+  @Override
+  public void closed() {
+    memory.close();
+  }
 
   /** The error for this connection name; null if it is valid. */
   public static Reply.@Nullable Error error(byte[] name) {

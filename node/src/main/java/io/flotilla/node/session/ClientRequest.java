@@ -5,6 +5,7 @@ import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -232,8 +233,20 @@ public final class ClientRequest implements ReplyCallback {
   /** Completes the request. The reply is written after all earlier ones. */
   @Override
   public void complete(Reply value) {
+    BoundCommand bound = entryIfKnown();
+    if (bound != null && bound.target() == CommandRunner.Target.NODE) {
+      bound.recordReply(this, ReplySize.of(value));
+    }
     setReply(value);
     session.flushCompleted();
+  }
+
+  @Override
+  public void holdsReplyBytes(long bytes) {
+    entry().recordReply(this, bytes);
+    if (reply == null) {
+      session.flow().add(this, bytes);
+    }
   }
 
   /**

@@ -166,6 +166,8 @@ final class CommandDispatcher {
       if (!session.pipelinedPublish().tryDefer(request)) {
         hold(request, Reason.IN_ORDER);
       }
+    } else if (expectsLargeReply(request) && !session.flow().hasCapacityForFirst()) {
+      hold(request, Reason.REPLY_MEMORY);
     } else {
       if (!entry.isExec()) { // EXEC does both itself, once it knows what it runs
         Monitor.feed(session, request);
@@ -225,6 +227,14 @@ final class CommandDispatcher {
     transactions.onRejected(entry, rejection);
     replyQueue.add(request);
     request.completeNotRun(rejection);
+  }
+
+  /** Shards have flow control of their own. */
+  private boolean expectsLargeReply(ClientRequest request) {
+    BoundCommand entry = request.entry();
+    return entry.isExec()
+        ? transactions.anyQueued(queued -> queued.entry().expectsLargeReply(queued))
+        : entry.expectsLargeReply(request);
   }
 
   private boolean waitsForEarlierReplies(BoundCommand entry) {
@@ -318,6 +328,7 @@ final class CommandDispatcher {
     waits.end(Reason.IN_ORDER);
     waits.end(Reason.NO_LEADER);
     waits.end(Reason.PAUSED);
+    waits.end(Reason.REPLY_MEMORY);
   }
 
   /** Rechecks the requests that wait for anything other than earlier replies. */
@@ -353,7 +364,7 @@ final class CommandDispatcher {
         request != null
             && waits.has(Reason.NO_LEADER)
             && nowNanos - request.sinceNanos() >= context.settings().parkNanos();
-    if (timedOut || shards.parked() != null) {
+    if (timedOut || waits.has(Reason.REPLY_MEMORY) || shards.parked() != null) {
       recheck();
     }
   }

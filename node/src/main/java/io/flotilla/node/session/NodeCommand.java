@@ -27,6 +27,9 @@ public sealed interface NodeCommand {
     /** Delivers the reply. Call once, on the session's loop. */
     void complete(Reply reply);
 
+    /** Reports memory that the command holds for its reply. Call on the session's loop. */
+    default void holdsReplyBytes(long bytes) {}
+
     /** Counts this much of the elapsed time as execution time, for SLOWLOG and LATENCY. */
     default void addExecutionTime(long nanos) {}
 

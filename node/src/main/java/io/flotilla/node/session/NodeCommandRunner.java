@@ -52,15 +52,15 @@ final class NodeCommandRunner implements CommandRunner {
 
   @Override
   public void runInExec(Session session, ClientRequest queued, ReplyCallback callback) {
+    InExec inExec = new InExec(queued, callback);
     switch (command) {
       case NodeCommand.Sync sync -> {
         long startNanos = session.context().nanoTime();
         Reply reply = sync.execute(session, queued.arguments());
         queued.addExecutionTime(session.context().nanoTime() - startNanos);
-        callback.complete(reply);
+        inExec.complete(reply);
       }
-      case NodeCommand.Async async ->
-          async.begin(session, queued.arguments(), new InExec(queued, callback));
+      case NodeCommand.Async async -> async.begin(session, queued.arguments(), inExec);
     }
   }
 
@@ -68,6 +68,7 @@ final class NodeCommandRunner implements CommandRunner {
   private record InExec(ClientRequest queued, ReplyCallback target) implements ReplyCallback {
     @Override
     public void complete(Reply reply) {
+      queued.entry().recordReply(queued, ReplySize.of(reply));
       target.complete(reply);
     }
 

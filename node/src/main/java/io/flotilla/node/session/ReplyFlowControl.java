@@ -59,6 +59,11 @@ final class ReplyFlowControl {
     return unsent < ReplyMemoryLimit.CONNECTION_BYTES ? ReplyCapacity.ANY : ReplyCapacity.NONE;
   }
 
+  /** Whether a reply of any size may be built now, if no earlier one is pending. */
+  boolean hasCapacityForFirst() {
+    return capacity(true) == ReplyCapacity.ANY;
+  }
+
   /** The bytes of replies that are built but have not reached the connection. Thread-safe. */
   long pendingBytes() {
     return firstBytes + otherBytes;
@@ -84,8 +89,9 @@ final class ReplyFlowControl {
     }
   }
 
+  /** Counts memory for the request's reply until that is {@linkplain #written written}. */
   @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
-  private synchronized void add(ClientRequest request, long deltaBytes) {
+  synchronized void add(ClientRequest request, long deltaBytes) {
     if (closed) {
       return;
     }

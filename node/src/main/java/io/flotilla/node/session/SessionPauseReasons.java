@@ -15,6 +15,7 @@ import java.util.Set;
  *                 leader, or for its slot's cutover to end
  *   PAUSED        a request waits for CLIENT PAUSE to end         ── UNPAUSE, or the pause expires
  *   PUSHES        a request waits for a {@link PushSource}        ── earlier pushes have arrived
+ *   REPLY_MEMORY  a node command is likely to have a large reply  ── the node has memory for replies
  *   PARKED        requests failed without effect: {@link ParkedRequests} ── each has its reply
  *   BLOCKED       a blocking command has started                  ── its reply is ready
  *   HELD          a running command must not be overtaken         ── its reply is ready
@@ -25,7 +26,7 @@ import java.util.Set;
  *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *
- * <p>The first four hold the request in the {@link CommandDispatcher}; there is at most one, since
+ * <p>The first five hold the request in the {@link CommandDispatcher}; there is at most one, since
  * nothing is decoded after it. When such a wait ends, the request is dispatched again from the
  * start and may hit another reason.
  */
@@ -35,6 +36,7 @@ final class SessionPauseReasons {
     NO_LEADER,
     PAUSED,
     PUSHES,
+    REPLY_MEMORY,
     PARKED,
     BLOCKED,
     HELD,
