@@ -55,6 +55,9 @@ public enum MemoryUse {
   /** The replies that replicas keep for resent commands. */
   KEPT_REPLIES(Kind.URGENT),
 
+  /** The scripts that replicas and coordinators cache. */
+  SCRIPTS(Kind.CLIENT),
+
   /** The output of snapshots and slot exports that has not spilled to disk. */
   SNAPSHOTS(Kind.CLIENT),
 

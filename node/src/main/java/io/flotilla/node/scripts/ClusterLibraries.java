@@ -23,6 +23,7 @@ import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
+import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -55,6 +56,8 @@ final class ClusterLibraries {
   }
 
   private record Compiled(long version, LibrarySet set) {}
+
+  private record Change(List<String> names, Edit edit) {}
 
   private final ClusterAccess cluster;
   private final MetadataEditor editor;
@@ -161,16 +164,25 @@ final class ClusterLibraries {
   }
 
   /**
-   * Loads libraries atomically.
+   * Loads libraries atomically, and returns their names.
    *
+   * @param compiler runs once it is this caller's turn, so that waiting callers hold no code
    * @param existsError returns the error for a library name that is already taken
    */
-  void load(
+  List<String> load(
+      Supplier<List<FunctionLibrary>> compiler,
+      Policy policy,
+      boolean plain,
+      UnaryOperator<String> existsError) {
+    return change(() -> loading(compiler.get(), policy, plain, existsError));
+  }
+
+  private static Change loading(
       List<FunctionLibrary> libraries,
       Policy policy,
       boolean plain,
       UnaryOperator<String> existsError) {
-    change(
+    return new Change(
         libraries.stream().map(FunctionLibrary::name).toList(),
         (set, doneElsewhere) -> {
           for (FunctionLibrary library : libraries) {
@@ -223,22 +235,33 @@ final class ClusterLibraries {
    * applied it.
    */
   void change(List<String> names, Edit edit) {
+    var unused = change(() -> new Change(names, edit));
+  }
+
+  private List<String> change(Supplier<Change> change) {
     RetryBudget budget = new RetryBudget(timeout);
-    changeLock.lock(); // callers ahead in the queue have earlier deadlines
-    try {
-      if (!budget.retryUntil(() -> commit(names, edit, budget))) {
-        throw new CommandException(
-            "TIMEOUT outcome unknown: concurrent library changes kept conflicting");
-      }
-    } finally {
-      changeLock.unlock();
-    }
+    List<String> names = commitInTurn(change, budget);
     MetadataState after = cluster.metadata();
     long version = after.getLibrariesVersion();
     if (version > versionOnAllShards) {
       budget.retryOnEachShard(
           cluster::metadata, shard -> cluster.librariesVersion(shard) >= version);
       versionOnAllShards = version;
+    }
+    return names;
+  }
+
+  private List<String> commitInTurn(Supplier<Change> prepare, RetryBudget budget) {
+    changeLock.lock(); // callers ahead in the queue have earlier deadlines
+    try {
+      Change change = prepare.get();
+      if (!budget.retryUntil(() -> commit(change.names, change.edit, budget))) {
+        throw new CommandException(
+            "TIMEOUT outcome unknown: concurrent library changes kept conflicting");
+      }
+      return change.names;
+    } finally {
+      changeLock.unlock();
     }
   }
 

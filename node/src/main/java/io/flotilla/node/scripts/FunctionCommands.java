@@ -166,13 +166,13 @@ final class FunctionCommands {
         return Reply.error("ERR Unknown option given: " + Ascii.text(argv[i]));
       }
     }
-    List<FunctionLibrary> compiled = compile(List.of(argv[last]));
-    libraries.load(
-        compiled,
-        last > 2 ? Policy.REPLACE : Policy.APPEND,
-        plain,
-        name -> "ERR Library '" + name + "' already exists");
-    return Reply.bulk(compiled.getFirst().name());
+    List<String> names =
+        libraries.load(
+            () -> compile(List.of(argv[last])),
+            last > 2 ? Policy.REPLACE : Policy.APPEND,
+            plain,
+            name -> "ERR Library '" + name + "' already exists");
+    return Reply.bulk(names.getFirst());
   }
 
   private Reply delete(byte[][] argv, boolean plain) {
@@ -205,7 +205,10 @@ final class FunctionCommands {
     }
     Policy policy = argv.length == 3 ? Policy.APPEND : policy(argv[3]);
     libraries.load(
-        compile(texts(argv[2])), policy, plain, name -> "ERR Library " + name + " already exists");
+        () -> compile(texts(argv[2])),
+        policy,
+        plain,
+        name -> "ERR Library " + name + " already exists");
     return Reply.OK;
   }
 

@@ -3,11 +3,13 @@ package io.flotilla.node.shard;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 
 /**
- * The memory that a replica has beside its data: waiters, locks and kept replies. A replica cannot
- * refuse an entry, so it counts them once they exist, and the leader refuses further ones.
+ * The memory that a replica has beside its data: waiters, locks, kept replies and scripts. A
+ * replica cannot refuse an entry, so it counts them once they exist, and the leader refuses further
+ * ones.
  *
  * <p>Confined to the shard loop.
  */
@@ -19,6 +21,7 @@ final class ReplicaReservations {
   private final Reservation waiters;
   private final Reservation locks;
   private final Reservation keptReplies;
+  private final Reservation scripts;
   private boolean closed;
 
   ReplicaReservations(ShardStateMachine machine, BlockedRequests blocked, LocalShards node) {
@@ -29,6 +32,9 @@ final class ReplicaReservations {
     this.waiters = pool.open(MemoryUse.WAITERS);
     this.locks = pool.open(MemoryUse.LOCKS);
     this.keptReplies = pool.open(MemoryUse.KEPT_REPLIES);
+    this.scripts = pool.open(MemoryUse.SCRIPTS);
+    machine.compileLibrariesWith(CompiledLibraries::of);
+    machine.keptReplies().measureWith(ReplyParts::heapBytes);
   }
 
   /** Sets the limits for the next entry, which are not replicated. */
@@ -48,6 +54,7 @@ final class ReplicaReservations {
     waiters.set(closed ? 0 : machine.waiterBytes() + 2 * blocked.bytes());
     locks.set(closed ? 0 : machine.transactions().bytes());
     keptReplies.set(closed ? 0 : machine.keptReplies().bytes());
+    scripts.set(closed ? 0 : machine.scriptBytes());
   }
 
   void close() {

@@ -4,6 +4,7 @@ import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.shard.CompiledLibraries;
 import io.flotilla.node.transactions.CoordinatorRuntime.Permits;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.command.CommandTable;
@@ -58,6 +59,7 @@ final class CoordinatorMemory {
   private final AtomicBoolean hasOversizedWaiter = new AtomicBoolean();
 
   private final BlockingQueue<Workspace> idle = new ArrayBlockingQueue<>(MAX_IDLE_WORKSPACES);
+  private final Reservation idleScripts;
 
   CoordinatorMemory(
       CommandTable table, CoordinatorRuntime runtime, LongSupplier fullBytes, HeapPlan heap) {
@@ -65,6 +67,7 @@ final class CoordinatorMemory {
     this.runtime = runtime;
     this.fullBytes = fullBytes;
     this.pool = heap.pool();
+    this.idleScripts = pool.open(MemoryUse.SCRIPTS);
     this.smallCount =
         Math.clamp(heap.heapBytes() / HEAP_BYTES_PER_PERMIT, MIN_PERMITS, MAX_PERMITS);
     this.small = runtime.newPermits(smallCount - smallCount / 8);
@@ -74,11 +77,20 @@ final class CoordinatorMemory {
 
   Workspace takeWorkspace() {
     Workspace workspace = idle.poll();
-    return workspace == null ? new Workspace(table) : workspace;
+    if (workspace == null) {
+      workspace = new Workspace(table);
+      workspace.compileLibrariesWith(CompiledLibraries::of);
+    }
+    idleScripts.add(-workspace.scriptBytes());
+    return workspace;
   }
 
   void release(Workspace workspace) {
-    var unused = idle.offer(workspace);
+    long bytes = workspace.scriptBytes();
+    idleScripts.add(bytes);
+    if (idleScripts.bytes() > pool.limitBytes(MemoryUse.SCRIPTS) / 2 || !idle.offer(workspace)) {
+      idleScripts.add(-bytes);
+    }
   }
 
   /** The memory of one request, which starts without any. Used by one thread at a time. */

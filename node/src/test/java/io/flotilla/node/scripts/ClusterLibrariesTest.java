@@ -27,7 +27,7 @@ final class ClusterLibrariesTest {
 
   private static void load(ClusterLibraries node, String name, String function) {
     node.load(
-        ClusterLibraries.compile(List.of(text(name, function))),
+        () -> ClusterLibraries.compile(List.of(text(name, function))),
         Policy.APPEND,
         false,
         taken -> "ERR exists");

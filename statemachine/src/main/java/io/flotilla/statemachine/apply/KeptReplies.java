@@ -11,6 +11,7 @@ import java.util.Map;
 import java.util.SequencedMap;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.ToLongBiFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -77,6 +78,7 @@ public final class KeptReplies {
 
   private final Map<Long, OfSender> senders = new TreeMap<>();
   private long maxBytes = DEFAULT_MAX_BYTES;
+  private ToLongBiFunction<Reply, Long> heapBytes = (reply, size) -> size;
   private long bytes;
 
   /** The time that {@link #age} has added up. A leader's clock may jump, so it is not used. */
@@ -89,13 +91,18 @@ public final class KeptReplies {
     maxBytes = newMaxBytes;
   }
 
+  /** Sets the function that gives the memory of a reply with this {@link ReplySize}. */
+  public void measureWith(ToLongBiFunction<Reply, Long> newHeapBytes) {
+    heapBytes = newHeapBytes;
+  }
+
   /** The approximate memory that the replies use. */
   public long bytes() {
     return bytes;
   }
 
   void keep(long sender, long number, Reply reply, boolean afterWait) {
-    long size = OVERHEAD_BYTES + sizeOf(reply);
+    long size = OVERHEAD_BYTES + heapBytes.applyAsLong(reply, sizeOf(reply));
     if (size <= maxBytes - bytes) {
       OfSender replies = senders.computeIfAbsent(sender, id -> new OfSender());
       Kept kept = new Kept(number, reply, size, nowMillis);

@@ -57,6 +57,10 @@ public final class LocalScripts {
     return texts;
   }
 
+  long memoryBytes() {
+    return bytes + scripts.size() * Script.OVERHEAD_BYTES;
+  }
+
   void remove(String sha1) {
     unproposed.remove(sha1);
     Script removed = scripts.remove(sha1);

@@ -13,6 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A script's source and its SHA1. */
 final class Script {
+  /** The memory of a script with its digest and its entries in a cache, without its source. */
+  static final long OVERHEAD_BYTES = 250;
+
   private static final String SOURCE = "user_script";
 
   /**

@@ -2,6 +2,8 @@ package io.flotilla.statemachine.apply;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -25,6 +27,9 @@ import org.jspecify.annotations.Nullable;
  * #MAX_CODE_BYTES}. It is the longest one unless there are loaded scripts, and then snapshots
  * record its length. All replicas therefore agree on which calls must compile, and charge them
  * equally.
+ *
+ * <p>From feature level 6 on, a small heap {@linkplain #limit limits} the loaded sources, the other
+ * sources and the code further. Snapshots then always record the suffix's length.
  */
 final class ScriptCache implements SnapshotHeaderSection {
   /** Maximum number of scripts. This limit and the next must be equal on all replicas. */
@@ -38,6 +43,14 @@ final class ScriptCache implements SnapshotHeaderSection {
 
   /** Loaded scripts leave room for this many others: as many as Redis keeps for EVAL. */
   static final int MIN_EVAL_SCRIPTS = 500;
+
+  /** The least {@link #limit}. It holds two scripts of the maximum size. */
+  private static final long MIN_LIMIT_BYTES = 1 << 20;
+
+  private static final Reply.Error NO_ROOM =
+      Reply.error(
+          "OOM command not allowed: the loaded scripts fill the memory that is free for them now"
+              + " (-Xmx); SCRIPT FLUSH removes them");
 
   /** Not replicated. */
   final LocalScripts local = new LocalScripts();
@@ -54,6 +67,26 @@ final class ScriptCache implements SnapshotHeaderSection {
   private long loadedBytes;
   private long bytes;
   private long codeBytes;
+
+  /** See {@link #limit}; 0 until it is first set. */
+  private long limitBytes;
+
+  /** Keeps the cache's three parts together within what one command may store. */
+  void limit(long growthBytes) {
+    limitBytes = Math.clamp(growthBytes / 3, MIN_LIMIT_BYTES, MAX_SOURCE_BYTES);
+    trimCode(scripts.size());
+  }
+
+  private boolean isLimited() {
+    return limitBytes > 0 && limitBytes < MAX_SOURCE_BYTES;
+  }
+
+  /** Throws if the limit has no room for this loaded script, because it evicts none of them. */
+  void checkRoomToLoad(Script script) {
+    if (isLimited() && !isLoaded(script) && loadedBytes + script.text().length > limitBytes) {
+      throw new CommandException(NO_ROOM);
+    }
+  }
 
   /** Returns the script with this lowercase SHA1, or null. */
   @Nullable Script find(String sha1) {
@@ -103,16 +136,20 @@ final class ScriptCache implements SnapshotHeaderSection {
       local.remove(script.sha1());
       bytes += script.text().length;
       while (scripts.size() > MAX_SCRIPTS || (bytes > MAX_SOURCE_BYTES && scripts.size() > 1)) {
-        evict();
+        evict(
+            scripts.size() - loaded.size() > MIN_EVAL_SCRIPTS
+                || bytes - loadedBytes > MAX_SOURCE_BYTES / 2);
+      }
+      while (isLimited()
+          && bytes - loadedBytes > limitBytes
+          && scripts.size() - loaded.size() > 1) {
+        evict(true);
       }
     }
     trimCode(scripts.size());
   }
 
-  private void evict() {
-    boolean keepsLoaded =
-        scripts.size() - loaded.size() > MIN_EVAL_SCRIPTS
-            || bytes - loadedBytes > MAX_SOURCE_BYTES / 2;
+  private void evict(boolean keepsLoaded) {
     Script oldest =
         scripts.values().stream()
             .filter(each -> !keepsLoaded || !isLoaded(each))
@@ -126,7 +163,7 @@ final class ScriptCache implements SnapshotHeaderSection {
   }
 
   private void trimCode(int maxScripts) {
-    while (codeBytes > MAX_CODE_BYTES || cache.size() > maxScripts) {
+    while (codeBytes > (isLimited() ? limitBytes : MAX_CODE_BYTES) || cache.size() > maxScripts) {
       codeBytes -= cache.pollFirstEntry().getValue().bytes();
     }
   }
@@ -141,6 +178,11 @@ final class ScriptCache implements SnapshotHeaderSection {
 
   long bytes() {
     return bytes;
+  }
+
+  /** The approximate memory of all sources and code. */
+  long memoryBytes() {
+    return bytes + codeBytes + scripts.size() * Script.OVERHEAD_BYTES + local.memoryBytes();
   }
 
   /** Removes all scripts. */
@@ -160,6 +202,9 @@ final class ScriptCache implements SnapshotHeaderSection {
 
   @Override
   public void save(ShardHead.Builder header) {
+    if (limitBytes > 0) {
+      header.setScriptLimitBytes(limitBytes).setCompiledScripts(cache.size());
+    }
     for (Script script : scripts.values()) {
       if (isLoaded(script)) {
         header.addLoadedScripts(header.getScriptsCount()).setCompiledScripts(cache.size());
@@ -174,7 +219,8 @@ final class ScriptCache implements SnapshotHeaderSection {
     for (int i = 0; i < header.getScriptsCount(); i++) {
       add(header.getScripts(i).toByteArray(), positions.contains(i));
     }
-    if (!loaded.isEmpty()) {
+    limitBytes = header.getScriptLimitBytes();
+    if (limitBytes > 0 || !loaded.isEmpty()) {
       trimCode(header.getCompiledScripts());
     }
   }

@@ -2,8 +2,10 @@ package io.flotilla.statemachine.apply;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.snapshot.ShardHead;
+import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import java.util.List;
+import java.util.function.Function;
 
 /**
  * The cluster's function libraries as replicated through the shard's log, versioned by the metadata
@@ -13,8 +15,12 @@ final class ShardLibraries implements SnapshotHeaderSection {
   /** Has no changes between items, so it is not part of a snapshot. */
   final TransactionLibraries inTransaction = new TransactionLibraries(this);
 
+  /** Not replicated: every compiler gives the same code. */
+  Function<ByteString, FunctionLibrary> compiler = FunctionLibrary::new;
+
   private long version;
   private List<ByteString> texts = List.of();
+  private long sourceBytes;
   private LibrarySet set = LibrarySet.EMPTY;
   private boolean compiled = true;
 
@@ -28,10 +34,14 @@ final class ShardLibraries implements SnapshotHeaderSection {
    */
   LibrarySet set() {
     if (!compiled) {
-      set = set.withSources(texts);
+      set = set.withSources(texts, compiler);
       compiled = true;
     }
     return set;
+  }
+
+  long sourceBytes() {
+    return sourceBytes;
   }
 
   List<ByteString> texts() {
@@ -49,6 +59,7 @@ final class ShardLibraries implements SnapshotHeaderSection {
     if (newVersion > version) {
       version = newVersion;
       texts = newTexts;
+      sourceBytes = texts.stream().mapToLong(ByteString::size).sum();
       compiled = false;
     }
   }

@@ -26,6 +26,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import io.flotilla.statemachine.snapshot.KeyForwarder;
 import io.flotilla.statemachine.transactions.StepCodec;
@@ -38,6 +39,7 @@ import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -111,6 +113,7 @@ public final class ShardStateMachine {
   private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
 
   private ShardState state = new ShardState();
+  private Function<ByteString, FunctionLibrary> libraryCompiler = FunctionLibrary::new;
   private Databases databases = state.databases();
   private final StoredValues storedValues = new StoredValues(databases);
 
@@ -191,6 +194,9 @@ public final class ShardStateMachine {
         executor.localValues().beginBatch(batch.recorded());
         executor.subscribers(batch.subscribers());
         state.clock.beginBatch(batch);
+        if (state.featureLevel >= FeatureLevel.SIZED_SCRIPT_CACHE && batch.budget() != null) {
+          state.scripts.limit(batch.budget().growthBytes());
+        }
         EntryResult result =
             state.completedBatches.allows(batch.order())
                 ? runBatch(batch.items(), listener)
@@ -289,6 +295,7 @@ public final class ShardStateMachine {
    * changed.
    */
   private void rebind() {
+    state.libraries.compiler = libraryCompiler;
     databases = state.databases();
     databases.beginWrite(state.replicatedTimeMillis, state.version());
     databases.events(executor.observer());
@@ -770,6 +777,17 @@ public final class ShardStateMachine {
   /** The scripts that only this replica has cached. */
   public LocalScripts localScripts() {
     return state.scripts.local;
+  }
+
+  /** Sets the compiler of function libraries, so that replicas can share their code. */
+  public void compileLibrariesWith(Function<ByteString, FunctionLibrary> compiler) {
+    libraryCompiler = compiler;
+    state.libraries.compiler = compiler;
+  }
+
+  /** The approximate memory of the cached scripts, which {@link #bytes} does not count. */
+  public long scriptBytes() {
+    return state.scripts.memoryBytes() + state.libraries.sourceBytes();
   }
 
   /** Statistics on the cached scripts and functions. */

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.nio.charset.StandardCharsets;
@@ -28,6 +29,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -166,6 +168,16 @@ public final class Workspace {
   public byte @Nullable [] source(String sha1) {
     Script script = state.scripts.find(sha1);
     return script == null ? null : script.text();
+  }
+
+  /** See {@link ShardStateMachine#compileLibrariesWith}. */
+  public void compileLibrariesWith(Function<ByteString, FunctionLibrary> compiler) {
+    state.libraries.compiler = compiler;
+  }
+
+  /** The approximate memory of the scripts that it keeps between requests. */
+  public long scriptBytes() {
+    return state.scripts.memoryBytes() + state.libraries.sourceBytes();
   }
 
   // ---------------------------------------------------------------- one request

@@ -9,6 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** A set of function libraries in which function names are unique. Immutable and thread-safe. */
@@ -43,10 +44,16 @@ public final class LibrarySet {
    * @throws CommandException if a source is not a valid library, or a function name is duplicated
    */
   public LibrarySet withSources(List<ByteString> texts) {
+    return withSources(texts, FunctionLibrary::new);
+  }
+
+  /** The same with a compiler that may return a shared library. */
+  public LibrarySet withSources(
+      List<ByteString> texts, Function<ByteString, FunctionLibrary> compiler) {
     Map<ByteString, FunctionLibrary> compiled = new LinkedHashMap<>();
     libraries.values().forEach(library -> compiled.put(library.text(), library));
     return new LibrarySet(
-        texts.stream().map(text -> compiled.computeIfAbsent(text, FunctionLibrary::new)).toList());
+        texts.stream().map(text -> compiled.computeIfAbsent(text, compiler)).toList());
   }
 
   /**
