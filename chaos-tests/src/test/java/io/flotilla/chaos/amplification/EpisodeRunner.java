@@ -14,14 +14,17 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 
 /** Runs one {@link MemoryEpisode} on a new cluster. */
 final class EpisodeRunner {
@@ -41,6 +44,7 @@ final class EpisodeRunner {
   /** Lets the slowest forms end within a fraction of a second. */
   private static final long MAX_STEPS = 20_000_000;
 
+  private static final int MAX_REPETITIONS = 20;
   private static final int FILL_BATCH_BYTES = 4 << 20;
   private static final int REFUSED_BATCHES = 3;
   private static final int IN_TURN_PERCENT = 40;
@@ -59,6 +63,11 @@ final class EpisodeRunner {
   private final Map<String, Integer> acknowledged = new ConcurrentHashMap<>();
 
   private final List<InetSocketAddress> leaders = new ArrayList<>();
+
+  /** The uses without whose reservations a check of this phase would have failed. */
+  private final Set<String> neededUses = new HashSet<>();
+
+  private final Set<String> presentUses = new HashSet<>();
   private int ledgerWrites;
 
   private EpisodeRunner(MemoryEpisode episode, Path directory, SmallHeapCluster cluster)
@@ -74,6 +83,10 @@ final class EpisodeRunner {
       leaders.add(cluster.leaderOf(tag));
     }
     base = census(0);
+    assertThat(base.uses())
+        .as("the uses of the pool, each of which needs a UseLoad")
+        .containsExactlyInAnyOrderElementsOf(
+            Stream.of(UseLoad.values()).map(UseLoad::name).toList());
   }
 
   /** Fails if a node exceeds its reservations, exits, does not restart or loses a write. */
@@ -107,7 +120,7 @@ final class EpisodeRunner {
       var unused = ledger.scheduleWithFixedDelay(this::writeLedger, 0, 50, TimeUnit.MILLISECONDS);
       try {
         for (int i = 0; i < phases.size(); i++) {
-          run(phases.get(i), episode.phases().get(i).events());
+          run(phases.get(i), episode.phases().get(i));
         }
       } finally {
         ledger.shutdownNow();
@@ -121,11 +134,20 @@ final class EpisodeRunner {
     step("reading the acknowledged writes", this::assertAcknowledgedWritesExist);
   }
 
-  private void run(List<LoadClients> loads, List<Event> events) throws IOException {
+  private void run(List<LoadClients> loads, Phase phase) throws IOException {
     try {
       loads.forEach(load -> load.start(leaders));
-      for (Event event : events) {
-        step(event.name(), () -> checkDuring(event));
+      UseLoad use = phase.use();
+      neededUses.clear();
+      presentUses.clear();
+      int repetitions = 0;
+      do {
+        for (Event event : phase.events()) {
+          step(event.name(), () -> checkDuring(event));
+        }
+      } while (use != null && !isShown(use) && ++repetitions < MAX_REPETITIONS);
+      if (use != null && !isShown(use)) {
+        violations.add("no check showed that " + use + " is " + use.evidence);
       }
     } finally {
       for (LoadClients load : loads) {
@@ -133,6 +155,13 @@ final class EpisodeRunner {
         System.out.println("  " + load);
       }
     }
+  }
+
+  private boolean isShown(UseLoad use) {
+    if (use.evidence == UseLoad.Evidence.NEEDED) {
+      return neededUses.contains(use.name());
+    }
+    return presentUses.contains(use.name());
   }
 
   private interface Action {
@@ -203,6 +232,13 @@ final class EpisodeRunner {
     long directExcess = Math.max(0, directGrowth - PEER_BUFFER_BYTES);
     long logExcess = Math.max(0, now.logCaches() - maxLogBytes);
     long excess = now.held() - base.held() + directExcess + logExcess - now.reserved();
+    List<String> needed =
+        now.reservedByUse().entrySet().stream()
+            .filter(use -> excess + use.getValue() > TOLERANCE_BYTES)
+            .map(Map.Entry::getKey)
+            .toList();
+    neededUses.addAll(needed);
+    presentUses.addAll(now.reservedByUse().keySet());
     String summary =
         "%d s: n%d %s, in MiB: excess %d, held %d, base %d, reserved %d, data %d, logs %d, direct +%d; by use %s; fails without %s"
             .formatted(
@@ -220,10 +256,7 @@ final class EpisodeRunner {
                     .filter(use -> use.getValue() >= 1 << 20)
                     .map(use -> use.getKey() + "=" + (use.getValue() >> 20))
                     .toList(),
-                now.reservedByUse().entrySet().stream()
-                    .filter(use -> excess + use.getValue() > TOLERANCE_BYTES)
-                    .map(Map.Entry::getKey)
-                    .toList());
+                needed);
     if (excess > TOLERANCE_BYTES) {
       summary += now.growthSince(base);
       violations.add(summary);

@@ -30,6 +30,7 @@ import org.awaitility.Awaitility;
  *     thread refers to
  * @param direct the direct buffers, without the free parts of Netty's pools
  * @param reserved the total of the pool's reservations
+ * @param uses the names of all uses of the pool
  * @param holders the held bytes by the nearest class that is not a general container
  */
 record HeapCensus(
@@ -38,6 +39,7 @@ record HeapCensus(
     long held,
     long direct,
     long reserved,
+    List<String> uses,
     Map<String, Long> reservedByUse,
     Map<String, Holder> holders) {
   private static final String STATE_MACHINE = "io.flotilla.statemachine.";
@@ -116,8 +118,12 @@ record HeapCensus(
                 counter(dump, dump.reference(each, "bytes")),
                 Long::sum));
     byUse.values().removeIf(bytes -> bytes == 0);
+    List<String> uses =
+        dump.instancesOf("io.flotilla.node.heap.MemoryUse")
+            .mapToObj(use -> dump.text(dump.reference(use, "name")))
+            .toList();
     return new HeapCensus(
-        data, logCaches, held, directBytes(dump), reserved, byUse, marking.holders());
+        data, logCaches, held, directBytes(dump), reserved, uses, byUse, marking.holders());
   }
 
   /** A keyspace also refers to its observers, and to the scans that write its snapshots. */

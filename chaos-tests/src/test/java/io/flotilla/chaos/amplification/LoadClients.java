@@ -55,6 +55,7 @@ final class LoadClients implements Closeable {
   private final SmallHeapCluster cluster;
   private final String value;
   private final String eighth;
+  private final String library;
   private final AtomicLong uniqueKeys = new AtomicLong();
   private final CountDownLatch stopped = new CountDownLatch(1);
   private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
@@ -70,6 +71,10 @@ final class LoadClients implements Closeable {
     this.cluster = cluster;
     value = "x".repeat(load.bytes());
     eighth = "x".repeat(load.bytes() / 8);
+    library =
+        "#!lua name=load\nredis.register_function('f', function() %s end)"
+            .formatted(
+                "do local f = function() end end ".repeat(Math.min(load.bytes() / 32, 3000)));
     description = load.workload().name();
     List<List<String>> setup = new ArrayList<>();
     for (int tag = 0; tag < TAGS.size(); tag++) {
@@ -242,6 +247,8 @@ final class LoadClients implements Closeable {
         }
         case "$value" -> value;
         case "$eighth" -> eighth;
+        case "$source" -> "return #'" + value + "' + " + uniqueKeys.incrementAndGet();
+        case "$library" -> library;
         case "$echo" -> Workload.ECHO_SCRIPT;
         case "$copy" -> Workload.COPY_SCRIPT;
         case "$hold" -> Workload.HOLD_SCRIPT;

@@ -5,6 +5,7 @@ import static java.util.Collections.nCopies;
 import java.util.List;
 import java.util.SplittableRandom;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * A cluster, its data, and what happens to it while its memory is checked.
@@ -70,8 +71,12 @@ record MemoryEpisode(
   /** Clients that do the same, at all nodes. */
   record Load(Workload workload, int bytes, int clients, Pace pace, boolean plain) {}
 
-  /** Loads that run together, and the events during which a node is checked. */
-  record Phase(List<Load> loads, List<Event> events) {}
+  /**
+   * Loads that run together, and the events during which a node is checked.
+   *
+   * @param use the events repeat until a check shows this use's reservations; null for none
+   */
+  record Phase(List<Load> loads, List<Event> events, @Nullable UseLoad use) {}
 
   /** Draws the episode that has this number among those of a seed. */
   static MemoryEpisode draw(long seed, int number) {
@@ -90,7 +95,8 @@ record MemoryEpisode(
         List.of(
             new Phase(
                 Stream.generate(() -> load(random, smallest)).limit(2 + random.nextInt(2)).toList(),
-                Stream.generate(() -> pick(random, List.of(Event.values()))).limit(2).toList())),
+                Stream.generate(() -> pick(random, List.of(Event.values()))).limit(2).toList(),
+                null)),
         random.nextInt(5) == 0,
         random.nextLong());
   }

@@ -1,6 +1,12 @@
 package io.flotilla.chaos.amplification;
 
+import static io.flotilla.chaos.amplification.UseLoad.LARGE_REQUESTS;
+import static io.flotilla.chaos.amplification.UseLoad.REPLIES;
+import static io.flotilla.chaos.amplification.UseLoad.REQUESTS;
+import static io.flotilla.chaos.amplification.UseLoad.SUBSCRIPTIONS;
+import static io.flotilla.chaos.amplification.UseLoad.WAITERS;
 import static java.util.Collections.nCopies;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.amplification.MemoryEpisode.Event;
 import io.flotilla.chaos.amplification.MemoryEpisode.Load;
@@ -12,10 +18,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -36,18 +44,37 @@ final class MemoryRuleTest {
   @Test
   void requestsRepliesAndRegistrationsStayWithinTheirReservations() throws IOException {
     List<Phase> phases =
-        List.of(
-            phase(new Load(Workload.OVERWRITE, 60 << 10, 1500, Pace.UNFINISHED, true)),
-            phase(new Load(Workload.OVERWRITE, 1 << 20, 90, Pace.UNFINISHED, true)),
-            phase(new Load(Workload.COPIED_READ, 4 << 20, 30, Pace.LATE, false)),
-            phase(new Load(Workload.SUBSCRIPTIONS, 1 << 20, 30, Pace.PROMPT, false)),
-            phase(new Load(Workload.BLOCKED, 64 << 10, 150, Pace.PROMPT, false)));
+        Stream.of(REQUESTS, LARGE_REQUESTS, REPLIES, SUBSCRIPTIONS, WAITERS)
+            .map(UseLoad::phase)
+            .toList();
     EpisodeRunner.run(
         new MemoryEpisode(nCopies(3, 256), 3, 5, 100_000, phases, false, 1), directory);
   }
 
-  private static Phase phase(Load load) {
-    return new Phase(List.of(load), List.of(Event.NOTHING));
+  @ParameterizedTest
+  @EnumSource
+  @Tag("soak")
+  void useStaysWithinItsReservationsAndNeedsThem(UseLoad use) throws IOException {
+    assumeTrue(use.name().matches(System.getProperty("memory.uses", ".*")));
+    EpisodeRunner.run(
+        new MemoryEpisode(nCopies(3, 512), 3, 5, 100_000, List.of(use.phase()), false, 1),
+        directory);
+  }
+
+  /** These loads build their replies and code on the node itself. */
+  @Test
+  void serverCommandsStayWithinTheirReservations() throws IOException {
+    List<Phase> phases =
+        List.of(
+            phase(new Load(Workload.NODE_REPLY, 1 << 10, 900, Pace.LATE, true), REPLIES),
+            phase(new Load(Workload.NAMES, 4 << 10, 3000, Pace.PROMPT, true), UseLoad.CONNECTIONS),
+            phase(new Load(Workload.LIBRARIES, 96 << 10, 600, Pace.PROMPT, true), LARGE_REQUESTS));
+    EpisodeRunner.run(
+        new MemoryEpisode(nCopies(3, 256), 3, 5, 100_000, phases, false, 1), directory);
+  }
+
+  private static Phase phase(Load load, UseLoad use) {
+    return new Phase(List.of(load), List.of(Event.NOTHING), use);
   }
 
   static IntStream episodes() {

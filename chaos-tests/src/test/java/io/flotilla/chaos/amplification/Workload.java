@@ -13,6 +13,8 @@ import java.util.List;
  *   $names     many such keys, whose names have the load's size in total
  *   $value     a value of the load's size
  *   $eighth    a value of an eighth of that
+ *   $source    a script of the load's size that no request has sent yet
+ *   $library   a function library of up to that size, with much code
  *   $echo, $copy, $hold    the scripts below
  * </pre>
  *
@@ -44,6 +46,12 @@ enum Workload {
   SUBSCRIPTIONS(Sizes.SMALL, "", "SUBSCRIBE $names"),
   TRACKING(Sizes.SMALL, "", "HELLO 3; CLIENT TRACKING ON", "MGET $names", ""),
   BLOCKED(Sizes.SMALL, "", "BLPOP $names 0"),
+  BEHIND_BLOCKED(Sizes.SMALL, "", "BLPOP $new 0", "ECHO $value", ""),
+  NODE_REPLY(Sizes.SMALL, "", "COMMAND DOCS"),
+  NAMES(Sizes.NAME, "", "CLIENT SETNAME $value; CLIENT SETINFO lib-name $value", "", "CLIENT LIST"),
+  NEW_SCRIPTS(Sizes.SCRIPT, "", "EVAL $source 1 $key"),
+  LIBRARIES(Sizes.SCRIPT, "", "FUNCTION LOAD REPLACE $library"),
+  IDLE(Sizes.SMALL, "", ""),
   SERVED(Sizes.ANY, "", "", "XREAD BLOCK 0 STREAMS $key $", "XADD $key MAXLEN 1 * f $value"),
   SEARCH(
       Sizes.SMALL,
@@ -65,6 +73,8 @@ enum Workload {
 
   /** The largest size of a load. */
   enum Sizes {
+    NAME(4 << 10),
+    SCRIPT(256 << 10),
     SMALL(1 << 20),
     ANY(Integer.MAX_VALUE);
 
