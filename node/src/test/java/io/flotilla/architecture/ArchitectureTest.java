@@ -89,7 +89,8 @@ final class ArchitectureTest {
           "tls",
           "tracking",
           "training",
-          "transactions");
+          "transactions",
+          "work");
 
   /** The packages that assemble a node from the others. */
   private static final List<String> WIRING = List.of("server", "training", "recovery");
@@ -136,6 +137,7 @@ final class ArchitectureTest {
         ForbiddenDependencies.of("config", root + ".*..", "io.flotilla.statemachine.."),
         ForbiddenDependencies.of("consensus", root + ".*.."),
         ForbiddenDependencies.of("timing", root + ".*.."),
+        ForbiddenDependencies.of("work", root + ".*.."),
         ForbiddenDependencies.of("heap", root + ".*.."),
         ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
         ForbiddenDependencies.of(

@@ -18,7 +18,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Serves the console (docs/console.md). Each request runs on a virtual thread and may block.
+ * Serves the console (docs/console.md). Each request has a thread and may block.
  *
  * <pre>
  *   /                          the page

@@ -4,6 +4,15 @@ import java.util.Locale;
 
 /** What a {@link Reservation} is for. The uses of a pool grow and wait independently. */
 public enum MemoryUse {
+  /** The sockets of a client port with TLS that are not admitted yet. */
+  HANDSHAKES(Kind.URGENT),
+
+  /** The same for the Raft and peer ports, which a burst of clients must not keep out. */
+  PEER_HANDSHAKES(Kind.CLIENT),
+
+  /** The same for the admin port. */
+  ADMIN_HANDSHAKES(Kind.CLIENT),
+
   /** The fixed state of client connections. */
   CONNECTIONS(Kind.URGENT),
 

@@ -5,12 +5,12 @@ import com.sun.net.httpserver.HttpHandler;
 import com.sun.net.httpserver.HttpServer;
 import com.sun.net.httpserver.HttpsConfigurator;
 import com.sun.net.httpserver.HttpsServer;
+import io.flotilla.node.work.WorkQueue;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -24,11 +24,15 @@ import org.jspecify.annotations.Nullable;
  * clients; if it does not, the body gives the reason.
  */
 public final class HttpEndpoint implements AutoCloseable {
-  /** Accept backlog; small because only scrapers, probes and a few browsers connect. */
-  private static final int BACKLOG = 16;
+  /** Accept backlog. A probe that finds it full waits a second for its retransmission. */
+  private static final int BACKLOG = 511;
+
+  /** Far more than there are scrapers, and few enough to leave threads for health checks. */
+  static final int MAX_QUEUED_SCRAPES = 16;
 
   private final HttpServer server;
-  private final ExecutorService executor;
+  private final HttpThreads threads = new HttpThreads();
+  private final WorkQueue scrapes = new WorkQueue("scrape", 1, MAX_QUEUED_SCRAPES);
 
   /** Reports why the node is not ready, or an empty string if it is. */
   public interface Readiness {
@@ -44,12 +48,8 @@ public final class HttpEndpoint implements AutoCloseable {
       @Nullable SSLContext tls)
       throws IOException {
     server = tls == null ? HttpServer.create(bind, BACKLOG) : encrypted(bind, tls);
-    executor = Executors.newVirtualThreadPerTaskExecutor();
-    server.setExecutor(executor);
-    server.createContext(
-        "/metrics",
-        exchange ->
-            respond(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", scrape.get()));
+    server.setExecutor(threads);
+    server.createContext("/metrics", exchange -> scrape(exchange, scrape));
     server.createContext(
         "/health/live", exchange -> respond(exchange, 200, "text/plain", "alive\n"));
     server.createContext(
@@ -70,6 +70,14 @@ public final class HttpEndpoint implements AutoCloseable {
     HttpsServer server = HttpsServer.create(bind, BACKLOG);
     server.setHttpsConfigurator(new HttpsConfigurator(tls));
     return server;
+  }
+
+  private void scrape(HttpExchange exchange, Supplier<String> scrape) throws IOException {
+    try {
+      respond(exchange, 200, "text/plain; version=0.0.4; charset=utf-8", scrapes.call(scrape));
+    } catch (RejectedExecutionException e) {
+      respond(exchange, 503, "text/plain", "too many scrapes are waiting\n");
+    }
   }
 
   private static void respond(HttpExchange exchange, int status, String type, String body)
@@ -96,7 +104,6 @@ public final class HttpEndpoint implements AutoCloseable {
   @Override
   public void close() {
     server.stop(0);
-    executor.shutdownNow(); // Interrupts the consoles that wait for a change.
-    executor.close();
+    threads.close();
   }
 }

@@ -7,6 +7,7 @@ import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.metadata.DataDirectory;
@@ -370,7 +371,9 @@ public final class DirectoryRecovery {
     ExecutorService executor = Executors.newVirtualThreadPerTaskExecutor();
     try (GrpcNodeClient nodeClient =
         new GrpcNodeClient(
-            config.secret(ConfigKeys.ADMIN_TOKEN_FILE), executor, new NodeTls(config).admin())) {
+            config.secret(ConfigKeys.ADMIN_TOKEN_FILE),
+            executor,
+            new NodeTls(config, HeapPlan.ofProcess().pool()).admin())) {
       Map<Node, CompletableFuture<Greeting>> probes = new HashMap<>();
       for (Node other : others) {
         Endpoint admin = new Endpoint(other.getAdmin().getHost(), other.getAdmin().getPort());

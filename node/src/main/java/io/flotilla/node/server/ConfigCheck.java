@@ -5,6 +5,7 @@ import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.UnusableDirectoryException;
 import io.flotilla.node.tls.ClusterSecret;
@@ -38,7 +39,7 @@ public final class ConfigCheck {
             () -> config.secret(ConfigKeys.CLIENT_PASSWORD_FILE) != null,
             () -> config.secret(ConfigKeys.SENTINEL_PASSWORD_FILE) != null,
             () -> ClusterSecret.of(config),
-            () -> new NodeTls(config));
+            () -> new NodeTls(config, HeapPlan.ofProcess().pool()));
     for (Loader loader : loaders) {
       try {
         Object unused = loader.load();

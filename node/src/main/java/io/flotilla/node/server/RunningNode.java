@@ -239,7 +239,7 @@ public final class RunningNode implements AutoCloseable {
       for (HostPort address : sentinel) {
         resources.probe(ConfigKeys.LISTEN_SENTINEL, address);
       }
-      tls = new NodeTls(config);
+      tls = new NodeTls(config, heap.pool());
       secret = ClusterSecret.of(config);
       directory =
           resources.push(

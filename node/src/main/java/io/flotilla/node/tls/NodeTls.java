@@ -5,6 +5,9 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.TlsMode;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.work.WorkQueue;
 import java.time.InstantSource;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
@@ -14,23 +17,39 @@ import org.jspecify.annotations.Nullable;
 
 /** The TLS setup of all of a node's ports, according to its configuration. Thread-safe. */
 public final class NodeTls {
+  /** A waiting handshake costs only its memory, so this is as large as a burst of clients. */
+  private static final int MAX_QUEUED_HANDSHAKES = 10_000;
+
   private final NodeConfig config;
+  private final MemoryPool pool;
   private final @Nullable Certificates certificates;
   private final TlsRejections rejections = new TlsRejections();
 
+  // No kind of caller waits behind the handshakes of another.
+  private final WorkQueue clientHandshakes = newQueue("client");
+  private final WorkQueue peerHandshakes = newQueue("peer");
+  private final WorkQueue adminHandshakes = newQueue("admin");
+
   /** Reads the TLS files, if any are configured, and checks that other nodes would accept them. */
-  public NodeTls(NodeConfig config) throws ConfigException {
+  public NodeTls(NodeConfig config, MemoryPool pool) throws ConfigException {
     this.config = config;
+    this.pool = pool;
     this.certificates =
         config.of(ConfigKeys.TLS_CERTIFICATE_FILE).isEmpty()
             ? null
             : new Certificates(config, InstantSource.system());
   }
 
+  private static WorkQueue newQueue(String callers) {
+    return new WorkQueue("tls-" + callers, WorkQueue.halfOfCores(), MAX_QUEUED_HANDSHAKES);
+  }
+
   /** Returns the TLS setup of the Redis client port. */
   public PortTls clients() {
     return port(
         config.of(ConfigKeys.TLS_CLIENTS),
+        clientHandshakes,
+        MemoryUse.HANDSHAKES,
         Certificates.Contexts::forClients,
         config.of(ConfigKeys.TLS_AUTH_CLIENTS));
   }
@@ -41,13 +60,19 @@ public final class NodeTls {
    */
   public PortTls peers() {
     return port(
-        config.of(ConfigKeys.TLS_NODES), Certificates.Contexts::forNodes, ClientCertificates.YES);
+        config.of(ConfigKeys.TLS_NODES),
+        peerHandshakes,
+        MemoryUse.PEER_HANDSHAKES,
+        Certificates.Contexts::forNodes,
+        ClientCertificates.YES);
   }
 
   /** Returns the TLS setup of the admin port, whose callers authenticate with the token. */
   public PortTls admin() {
     return port(
         config.of(ConfigKeys.TLS_NODES),
+        adminHandshakes,
+        MemoryUse.ADMIN_HANDSHAKES,
         Certificates.Contexts::forNodes,
         ClientCertificates.NO,
         "h2");
@@ -92,6 +117,8 @@ public final class NodeTls {
 
   private PortTls port(
       TlsMode mode,
+      WorkQueue handshakes,
+      MemoryUse use,
       Function<Certificates.Contexts, SSLContext> contextSelector,
       ClientCertificates clientAuth,
       String... protocols) {
@@ -115,6 +142,8 @@ public final class NodeTls {
           }
           engine.setSSLParameters(parameters);
           return engine;
-        });
+        },
+        handshakes,
+        () -> pool.open(use));
   }
 }

@@ -1,16 +1,18 @@
 package io.flotilla.node.tls;
 
 import io.flotilla.node.config.TlsMode;
+import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.work.WorkQueue;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.Channel;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.channel.ChannelPipeline;
 import io.netty.channel.socket.ChannelInputShutdownEvent;
-import io.netty.handler.ssl.SslHandler;
 import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import javax.net.ssl.SSLEngine;
 import org.jspecify.annotations.Nullable;
 
@@ -24,8 +26,22 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>No RESP request, peer handshake or HTTP/2 preface starts with that byte.
+ *
+ * @param reservations opens the memory of a socket that is not admitted yet
  */
-record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) implements PortTls {
+record TlsPort(
+    TlsMode mode,
+    TlsRejections rejections,
+    EngineFactory engines,
+    WorkQueue handshakes,
+    Supplier<Reservation> reservations)
+    implements PortTls {
+  /** The state of a socket and of its protocol's handlers. */
+  static final long SOCKET_BYTES = 5 << 10;
+
+  /** What a handshake adds: the engine, its keys and the transcript. */
+  static final long HANDSHAKE_BYTES = 24 << 10;
+
   /** First byte of a TLS handshake record (RFC 8446, 5.1). */
   private static final int HANDSHAKE = 22;
 
@@ -36,7 +52,19 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
 
   @Override
   public void accepted(Channel socket, Runnable admitted) {
-    socket.pipeline().addFirst(new TlsDetector(admitted));
+    Reservation memory = reservations.get();
+    if (reserve(socket, memory, SOCKET_BYTES)) {
+      socket.pipeline().addFirst(new TlsDetector(admitted, memory));
+    }
+  }
+
+  /** Rejects the connection if there is no memory. */
+  private boolean reserve(Channel socket, Reservation memory, long bytes) {
+    boolean isReserved = memory.tryAdd(bytes);
+    if (!isReserved) {
+      rejections.reject(socket, "there is no memory for more handshakes");
+    }
+    return isReserved;
   }
 
   @Override
@@ -46,23 +74,21 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
     }
   }
 
-  /**
-   * Signatures take milliseconds, so they run off the event loop, which also carries heartbeats.
-   */
   private void startHandshake(ChannelPipeline pipeline, boolean clientMode) {
-    HandshakeTimeout.install(
-        pipeline, new SslHandler(engines.create(clientMode), Thread::startVirtualThread));
+    HandshakeTimeout.install(pipeline, new TlsHandler(engines.create(clientMode), handshakes));
   }
 
   /** Stays in a socket's pipeline until the connection is admitted. */
   private final class TlsDetector extends ChannelInboundHandlerAdapter {
     private final Runnable admitted;
+    private final Reservation memory;
     private @Nullable Future<?> firstByteTimeout;
     private boolean encrypted;
     private boolean failed;
 
-    TlsDetector(Runnable admitted) {
+    TlsDetector(Runnable admitted, Reservation memory) {
       this.admitted = admitted;
+      this.memory = memory;
     }
 
     @Override
@@ -79,6 +105,7 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
     @Override
     public void handlerRemoved(ChannelHandlerContext ctx) {
       cancelTimeout();
+      memory.close();
     }
 
     private void cancelTimeout() {
@@ -93,8 +120,12 @@ record TlsPort(TlsMode mode, TlsRejections rejections, EngineFactory engines) im
       cancelTimeout();
       if (!encrypted && bytes.getByte(bytes.readerIndex()) == HANDSHAKE) {
         encrypted = true;
-        startHandshake(ctx.pipeline(), false);
-        ctx.pipeline().fireChannelRead(bytes);
+        if (reserve(ctx.channel(), memory, HANDSHAKE_BYTES)) {
+          startHandshake(ctx.pipeline(), false);
+          ctx.pipeline().fireChannelRead(bytes);
+        } else {
+          bytes.release();
+        }
       } else if (!encrypted && handlePlaintext(ctx, "the remote side sent plaintext")) {
         ctx.pipeline().fireChannelRead(bytes);
       } else {

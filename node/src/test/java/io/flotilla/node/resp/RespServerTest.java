@@ -564,7 +564,7 @@ class RespServerTest {
                 authority.file("node.crt"),
                 authority.file("node.key"),
                 authority.file("ca.crt"));
-    tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml)).clients();
+    tls = new NodeTls(NodeConfig.parse("n1.yaml", yaml), new MemoryPool(1 << 30)).clients();
     SSLSocketFactory sockets = authority.client("node", authority).getSocketFactory();
     try (Socket plain = connect(requestMemory());
         Socket client = sockets.createSocket(plain, "localhost", port(), true)) {

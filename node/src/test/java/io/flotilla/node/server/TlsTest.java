@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
@@ -7,13 +8,17 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.tls.Authority;
 import io.flotilla.node.tls.NodeTls;
+import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.BeforeEach;
@@ -160,6 +165,39 @@ final class TlsTest {
       assertThatThrownBy(() -> client.call("PING")).isInstanceOf(UncheckedIOException.class);
     }
     await().until(() -> tls.rejected() > before);
+  }
+
+  /** Virtual threads are not preempted, so one for each carrier stops all others. */
+  @Test
+  void handshakesAndHealthChecksNeedNoCarrier() throws Exception {
+    try (NodesInProcess nodes = nodes(1).with("tls.clients", "required").with("tls.http", "true")) {
+      nodes.startAll();
+      int carriers = Runtime.getRuntime().availableProcessors();
+      CountDownLatch occupied = new CountDownLatch(carriers);
+      AtomicBoolean isDone = new AtomicBoolean();
+      for (int i = 0; i < carriers; i++) {
+        Thread.startVirtualThread(() -> {
+          occupied.countDown();
+          while (!isDone.get()) {
+            Thread.onSpinWait();
+          }
+        });
+      }
+      try {
+        occupied.await();
+        connect(nodes, "client", application).expect("PING", "PONG").close();
+        try (Socket probe =
+            application
+                .getSocketFactory()
+                .createSocket(InetAddress.getLoopbackAddress(), nodes.port("n1", "http"))) {
+          probe.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
+          probe.getOutputStream().write("GET /health/live HTTP/1.1\r\n\r\n".getBytes(US_ASCII));
+          assertThat(probe.getInputStream().readNBytes(12)).asString(US_ASCII).endsWith("200");
+        }
+      } finally {
+        isDone.set(true);
+      }
+    }
   }
 
   @Test
