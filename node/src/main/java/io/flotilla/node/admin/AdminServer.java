@@ -60,7 +60,8 @@ public final class AdminServer implements AutoCloseable {
                 new TransactionService(admin::cluster, clients.transactions(), node.transactions()))
             .addService(new NodeRpcService(node, executor));
     more.forEach(b::addService);
-    b.intercept(new CallingNodeCheck(refusals)); // Runs after the token check.
+    b.intercept(new CallLimit());
+    b.intercept(new CallingNodeCheck(refusals)); // These run after the token check.
     if (secret.exists()) {
       b.intercept(new TokenCheck(secret));
     }

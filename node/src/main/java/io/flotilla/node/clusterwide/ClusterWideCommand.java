@@ -10,6 +10,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.slf4j.Logger;
@@ -97,6 +98,8 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
       return work.apply(argv);
     } catch (CommandException rejected) {
       return rejected.reply();
+    } catch (RejectedExecutionException e) {
+      return Reply.error("TIMEOUT outcome unknown: the node is overloaded");
     } catch (RuntimeException e) {
       log.error(
           "cluster-wide command failed unexpectedly and may or may not have taken effect;"

@@ -20,6 +20,7 @@ import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.hooks.NodeCall;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.KeyCounts;
 import io.flotilla.statemachine.apply.ScriptCounts;
@@ -90,6 +91,10 @@ final class InfoCommand {
 
   private static final Set<String> KEY_SECTIONS = Set.of("keyspace", "keysizes");
 
+  /** As many as one node may have pending. */
+  private static final int MAX_QUEUED_ANSWERS = 16_384;
+
+  private final WorkQueue answerQueue = new WorkQueue("info", 1, MAX_QUEUED_ANSWERS);
   private final NodeInfo nodeInfo;
   private final PeerQueries queries;
   private final ConfigParameters parameters;
@@ -235,9 +240,9 @@ final class InfoCommand {
     return nodeInfo
         .refresh()
         .completeOnTimeout(null, queries.timeout().toNanos() / 2, TimeUnit.NANOSECONDS)
-        .handleAsync(
-            (done, failure) -> DatasetStats.answer(nodeInfo, nodeInfo.replicas()),
-            Thread::startVirtualThread);
+        .handle((done, failure) -> true)
+        .thenCompose(refreshed ->
+            answerQueue.submit(() -> DatasetStats.answer(nodeInfo, nodeInfo.replicas())));
   }
 
   /**

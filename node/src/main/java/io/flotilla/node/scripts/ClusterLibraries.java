@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.work.Computation;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -105,7 +106,8 @@ final class ClusterLibraries {
   /** Compiles libraries before loading them. */
   static List<FunctionLibrary> compile(List<byte[]> texts) {
     checkSize(texts.size(), texts.stream().mapToLong(text -> text.length).sum());
-    return texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList();
+    return Computation.call(
+        () -> texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList());
   }
 
   /** Throws if a cluster cannot have these libraries together. */
@@ -156,8 +158,7 @@ final class ClusterLibraries {
       return last.set();
     }
     if (compilation.isDone()) {
-      compilation =
-          CompletableFuture.supplyAsync(() -> setOf(metadata), Thread::startVirtualThread);
+      compilation = Computation.start(() -> setOf(metadata));
     }
     var unused = compilation.thenRun(whenCompiled); // Committed libraries have compiled before.
     return null;
@@ -317,7 +318,11 @@ final class ClusterLibraries {
     Compiled last = compiled;
     if (last.version() != metadata.getLibrariesVersion()) {
 
-      last = new Compiled(metadata.getLibrariesVersion(), last.set().withSources(texts(metadata)));
+      LibrarySet previous = last.set();
+      last =
+          new Compiled(
+              metadata.getLibrariesVersion(),
+              Computation.call(() -> previous.withSources(texts(metadata))));
       compiled = last;
     }
     return last.set();

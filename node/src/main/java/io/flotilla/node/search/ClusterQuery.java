@@ -6,6 +6,7 @@ import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.search.QueryCall.Part;
 import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.work.Computation;
 import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
@@ -20,7 +21,9 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 
 /**
@@ -35,7 +38,7 @@ final class ClusterQuery {
   /** How often a pending call checks whether its shard has another leader. */
   private static final long LEADER_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-  /** Virtual threads are not preempted, so a long merge yields this often. */
+  /** Virtual threads are not preempted, so a long merge of few bytes yields this often. */
   private static final long TIME_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
   private static final int MAX_REQUEST_BYTES = 2 << 20;
@@ -49,13 +52,14 @@ final class ClusterQuery {
   private final long version;
   private final byte[][] argv;
   private final Reservation memory;
+  private final BooleanSupplier isAbandoned;
   private final SearchRequest request;
   private final long deadlineNanos;
   private final List<Reply> results = new ArrayList<>();
   private SlotSet missing = SlotSet.ALL;
   private long yieldedNanos;
 
-  private record Pending(GroupId group, NodeId leader, Future<Part> part) {}
+  private record Pending(GroupId group, NodeId leader, long id, Future<Part> part) {}
 
   /** Parses a query on an index that was found at this metadata version or an earlier one. */
   ClusterQuery(
@@ -64,7 +68,8 @@ final class ClusterQuery {
       Index index,
       long version,
       byte[][] argv,
-      Reservation memory) {
+      Reservation memory,
+      BooleanSupplier isAbandoned) {
     if (Arrays.stream(argv).mapToLong(each -> LENGTH_BYTES + each.length).sum()
         > MAX_REQUEST_BYTES) {
       throw new CommandException("The query and its arguments are larger than 2 MiB");
@@ -75,7 +80,11 @@ final class ClusterQuery {
     this.version = version;
     this.argv = argv;
     this.memory = memory;
-    this.request = SearchRequest.parse(index.definition(), argv, memory::add);
+    this.isAbandoned = isAbandoned;
+    this.request =
+        Computation.call(
+            QueryCall.bytes(argv),
+            () -> SearchRequest.parse(index.definition(), argv, memory::add));
     this.deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(request.timeoutMillis());
   }
 
@@ -88,11 +97,23 @@ final class ClusterQuery {
               + " before the search timed out");
     }
     yieldedNanos = System.nanoTime();
-    return request.merge(
-        results, resp3, new RequestLimits(this::yieldingNanoTime, deadlineNanos, memory::add));
+    RequestLimits limits = new RequestLimits(this::yieldingNanoTime, deadlineNanos, memory::add);
+    return Computation.call(
+        memory.bytes(),
+        () -> {
+          requireClient();
+          return request.merge(results, resp3, limits);
+        });
+  }
+
+  private void requireClient() {
+    if (isAbandoned.getAsBoolean()) {
+      throw new CommandException(RequestLimits.TIMEOUT);
+    }
   }
 
   private boolean askLeaders() {
+    requireClient();
     RouteTable table = routes.get();
     List<Pending> pending = new ArrayList<>();
     for (ClusterView.Shard shard : table.view().shardsWithSlots()) {
@@ -102,19 +123,26 @@ final class ClusterQuery {
         pending.add(ask(shard.group(), leader, slots));
       }
     }
-    for (Pending each : pending) {
-      Part part = await(each);
-      if (!part.slots().isEmpty()) {
-        results.add(part.result());
-        missing = missing.minus(part.slots());
+    try {
+      for (Pending each : pending) {
+        Part part = await(each);
+        if (!part.slots().isEmpty()) {
+          results.add(part.result());
+          missing = missing.minus(part.slots());
+        }
       }
+    } finally {
+      pending.stream()
+          .filter(each -> !each.part.isDone())
+          .forEach(each -> calls.cancel(each.leader, each.id));
     }
     return missing.isEmpty();
   }
 
   private Pending ask(GroupId group, NodeId leader, SlotSet slots) {
     long leftNanos = Math.max(0, deadlineNanos - System.nanoTime());
-    ByteSink body = new QueryCall(group, index.id(), version, leftNanos, slots, argv).encode();
+    long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+    ByteSink body = new QueryCall(group, index.id(), version, leftNanos, slots, argv, id).encode();
     memory.add(2L * body.size());
     Duration timeout = Duration.ofNanos(leftNanos + GRACE_NANOS);
     FutureTask<Part> part =
@@ -124,7 +152,7 @@ final class ClusterQuery {
           return Part.of(reply);
         });
     Thread.startVirtualThread(part);
-    return new Pending(group, leader, part);
+    return new Pending(group, leader, id, part);
   }
 
   private Part await(Pending pending) {
@@ -133,6 +161,7 @@ final class ClusterQuery {
       if (part != null) {
         return part;
       }
+      requireClient();
       if (System.nanoTime() - deadlineNanos >= GRACE_NANOS) {
         throw new CommandException(RequestLimits.TIMEOUT);
       }
@@ -146,6 +175,7 @@ final class ClusterQuery {
 
   @SuppressWarnings("ThreadPriorityCheck") // only a yield unmounts a busy virtual thread
   private long yieldingNanoTime() {
+    requireClient();
     long nowNanos = System.nanoTime();
     if (nowNanos - yieldedNanos > TIME_SLICE_NANOS) {
       Thread.yield();

@@ -12,6 +12,7 @@ import io.flotilla.node.session.CommandFeature;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.timing.Ticker;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.command.AclCategory;
@@ -23,9 +24,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -42,6 +41,9 @@ public final class NodeSearch implements CommandFeature {
 
   /** More than one per core, so that a few slow queries do not hold up the quick ones. */
   private static final int SEARCHERS_PER_CORE = 4;
+
+  /** A client has at most one part per shard in the queue. */
+  private static final int MAX_QUEUED_PARTS = 16_384;
 
   final ResultMemory memory;
   final SearchCalls calls;
@@ -83,14 +85,20 @@ public final class NodeSearch implements CommandFeature {
   public LocalIndexes start(
       LocalShards shards, DataDirectory directory, DiskGuard disk, Ticker tasks) {
     LocalIndexes local = new LocalIndexes(catalog, shards, directory, disk);
-    ThreadPoolExecutor searchers = newSearchers();
+    WorkQueue searchers =
+        new WorkQueue(
+            "search",
+            SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors(),
+            MAX_QUEUED_PARTS);
     indexes = local;
     calls.serve(
         SearchCalls.Service.QUERY,
-        (body, reservation) ->
-            new ShardQuery(QueryCall.decode(body), reservation)
-                .run(catalog, local, searchers)
-                .toReply());
+        (body, reservation) -> {
+          QueryCall call = QueryCall.decode(body);
+          ShardQuery query = new ShardQuery(call, reservation);
+          return calls.cancellable(
+              call.id(), query::cancel, () -> query.run(catalog, local, searchers).toReply());
+        });
     tasks.every(
         Duration.ofMillis(200),
         Duration.ofSeconds(5),
@@ -104,21 +112,6 @@ public final class NodeSearch implements CommandFeature {
           local.deleteUnusedFiles();
         });
     return local;
-  }
-
-  /** Its threads end when they are idle. A client has at most one task per shard in its queue. */
-  private static ThreadPoolExecutor newSearchers() {
-    int threads = SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors();
-    ThreadPoolExecutor pool =
-        new ThreadPoolExecutor(
-            threads,
-            threads,
-            10,
-            TimeUnit.SECONDS,
-            new LinkedBlockingQueue<>(),
-            Thread.ofPlatform().daemon().name("flotilla-search-", 1).factory());
-    pool.allowCoreThreadTimeOut(true);
-    return pool;
   }
 
   /** The condition of each index on each local replica. */
@@ -136,16 +129,17 @@ public final class NodeSearch implements CommandFeature {
   }
 
   /** Runs a query on all shards. Blocks, and throws the client's error. */
-  SearchResult run(Index index, byte[][] argv, boolean resp3) {
+  SearchResult run(Index index, byte[][] argv, boolean resp3, BooleanSupplier isAbandoned) {
     try (Reservation reservation = memory.new Reservation()) {
       long version = catalog.current().version();
-      return new ClusterQuery(routes, calls, index, version, argv, reservation).run(resp3);
+      return new ClusterQuery(routes, calls, index, version, argv, reservation, isAbandoned)
+          .run(resp3);
     }
   }
 
   /** Like {@link #run}, for a query without a cursor. Returns its RESP2 reply. */
   Reply query(Index index, byte[][] argv) {
-    return ((SearchResult.Complete) run(index, argv, false)).reply();
+    return ((SearchResult.Complete) run(index, argv, false, () -> false)).reply();
   }
 
   /** Blocks until the nodes that respond have applied a metadata version. */

@@ -17,10 +17,17 @@ import org.jspecify.annotations.Nullable;
  *
  * @param version a metadata version in which the name in {@code argv} refers to the index
  * @param slots the slots that the caller expects on the shard, and has no result for yet
+ * @param id identifies the call when it is cancelled; 0 from a version that cancels none
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record QueryCall(
-    GroupId group, long indexId, long version, long timeoutNanos, SlotSet slots, byte[][] argv) {
+    GroupId group,
+    long indexId,
+    long version,
+    long timeoutNanos,
+    SlotSet slots,
+    byte[][] argv,
+    long id) {
   /** The error if the name no longer refers to that index. */
   static final Reply.Error INDEX_CHANGED =
       Reply.error("TRYAGAIN The index was dropped or replaced during the search");
@@ -53,20 +60,24 @@ record QueryCall(
             .varint(timeoutNanos);
     write(slots, sink).varint(argv.length);
     Arrays.stream(argv).forEach(sink::block);
-    return sink;
+    return sink.u64(id);
   }
 
   static QueryCall decode(ByteSource source) {
-    QueryCall call =
-        new QueryCall(
-            new GroupId(new UUID(source.u64(), source.u64())),
-            source.varint(),
-            source.varint(),
-            source.varint(),
-            readSlots(source),
-            new byte[source.count(1)][]);
-    Arrays.setAll(call.argv, i -> source.block());
-    return call;
+    GroupId group = new GroupId(new UUID(source.u64(), source.u64()));
+    long indexId = source.varint();
+    long version = source.varint();
+    long timeoutNanos = source.varint();
+    SlotSet slots = readSlots(source);
+    byte[][] argv = new byte[source.count(1)][];
+    Arrays.setAll(argv, i -> source.block());
+    long id = source.remaining() > 0 ? source.u64() : 0;
+    return new QueryCall(group, indexId, version, timeoutNanos, slots, argv, id);
+  }
+
+  /** The size of a query, from which the time to parse it follows. */
+  static long bytes(byte[][] argv) {
+    return Arrays.stream(argv).mapToLong(each -> each.length).sum();
   }
 
   private static ByteSink write(SlotSet slots, ByteSink sink) {

@@ -23,6 +23,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
+import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 
 /** The commands that read an index. Any node handles them for the whole cluster, at either port. */
@@ -53,7 +54,12 @@ final class QueryCommands {
 
   /** A command, with the state of its session when it started. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Call(Command command, byte[][] argv, Permissions permissions, boolean resp3) {}
+  private record Call(
+      Command command,
+      byte[][] argv,
+      Permissions permissions,
+      boolean resp3,
+      BooleanSupplier isAbandoned) {}
 
   QueryCommands(NodeSearch search, MetadataEditor metadata) {
     this.search = search;
@@ -91,7 +97,11 @@ final class QueryCommands {
               request.entry().command(),
               request.arguments(),
               session.context().registry().authenticator().permissions(session),
-              session.client().protocol() == Protocol.RESP3);
+              session.client().protocol() == Protocol.RESP3,
+              session
+                  .feature(
+                      Abandonment.class, unused -> new Abandonment(session.context()::nanoTime))
+                  .begin());
       long startNanos = session.context().nanoTime();
       new ClusterWideCommand(target(), argv -> work.apply(call))
           .start(
@@ -128,7 +138,7 @@ final class QueryCommands {
 
   private Reply queryOnce(Call call) {
     Index index = resolve(call, call.argv[1]);
-    return switch (search.run(index, call.argv, call.resp3)) {
+    return switch (search.run(index, call.argv, call.resp3, call.isAbandoned)) {
       case SearchResult.Complete complete -> complete.reply();
       case SearchResult.Cursor rows ->
           search.cursors.open(

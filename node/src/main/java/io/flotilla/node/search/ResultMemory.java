@@ -53,6 +53,10 @@ final class ResultMemory {
       neededBytes += bytes;
     }
 
+    synchronized long bytes() {
+      return neededBytes;
+    }
+
     @Override
     public synchronized void close() {
       closed = true;

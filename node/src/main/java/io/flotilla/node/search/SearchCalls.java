@@ -5,6 +5,8 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.work.Computation;
+import io.flotilla.search.request.RequestLimits;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.command.CommandException;
@@ -22,9 +24,11 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -36,6 +40,7 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   CALL  := service:u8 body     → transfer:u64 length:u32 heapBytes:u64 chunk
  *   FETCH := transfer:u64        → chunk
+ *   CANCEL := call:u64           → nothing; earlier versions reject it
  * </pre>
  *
  * <p>The chunks form a reply in the format of {@link ReplyCodec}. Thread-safe.
@@ -44,6 +49,7 @@ final class SearchCalls {
   private static final Logger log = LoggerFactory.getLogger(SearchCalls.class);
   private static final PeerCalls.Subject CALL = new PeerCalls.Subject(60, "SEARCH_CALL");
   private static final PeerCalls.Subject FETCH = new PeerCalls.Subject(61, "SEARCH_FETCH");
+  private static final PeerCalls.Subject CANCEL = new PeerCalls.Subject(62, "SEARCH_CANCEL");
   private static final int FIRST_CHUNK_BYTES = 32 << 10;
   private static final int CHUNK_BYTES = 256 << 10;
   private static final int MAX_FETCHES_PER_NODE = 8;
@@ -75,6 +81,7 @@ final class SearchCalls {
   private final Map<Long, BlockingQueue<CompletableFuture<byte[]>>> transfers =
       new ConcurrentHashMap<>();
   private final Map<NodeId, Semaphore> fetchesByNode = new ConcurrentHashMap<>();
+  private final Map<Long, Runnable> cancellations = new ConcurrentHashMap<>();
   private volatile @Nullable PeerCalls peers;
 
   SearchCalls(NodeId self, ResultMemory memory) {
@@ -89,7 +96,35 @@ final class SearchCalls {
   void connect(PeerCalls incoming, PeerCalls outgoing) {
     incoming.register(CALL, (from, body) -> onCall(body));
     incoming.register(FETCH, (from, body) -> onFetch(body.getLong()));
+    incoming.register(
+        CANCEL,
+        (from, body) -> {
+          cancel(self, body.getLong());
+          return CompletableFuture.completedFuture(new byte[0]);
+        });
     peers = outgoing;
+  }
+
+  /**
+   * Runs a handler's work. If its caller cancels it meanwhile, the task runs; it must not block.
+   */
+  Reply cancellable(long id, Runnable onCancel, Supplier<Reply> work) {
+    cancellations.put(id, onCancel);
+    try {
+      return work.get();
+    } finally {
+      cancellations.remove(id);
+    }
+  }
+
+  /** Asks a node to stop a call. If the request is lost, the call ends at its deadline. */
+  void cancel(NodeId node, long id) {
+    PeerCalls connected = peers;
+    if (node.equals(self)) {
+      cancellations.getOrDefault(id, () -> {}).run();
+    } else if (connected != null) {
+      var unused = connected.call(node, CANCEL, Long.BYTES, out -> out.putLong(id), FETCH_TIMEOUT);
+    }
   }
 
   /** Returns the service's reply, or null if the node did not respond. */
@@ -131,7 +166,8 @@ final class SearchCalls {
         fetches.release();
       }
     }
-    Reply reply = ReplyCodec.decode(new ByteSource(encoded.array()));
+    Reply reply =
+        Computation.call(length, () -> ReplyCodec.decode(new ByteSource(encoded.array())));
     reservation.add(-length);
     return reply;
   }
@@ -155,8 +191,12 @@ final class SearchCalls {
     }
   }
 
-  /** Logs a failure that is not the client's fault, and returns the client's error. */
+  /** Returns the client's error for a failure that is not its fault. Logs all but overload. */
   static CommandException unexpected(Throwable cause) {
+    if (cause instanceof RejectedExecutionException
+        || cause.getCause() instanceof RejectedExecutionException) {
+      return new CommandException(RequestLimits.TIMEOUT);
+    }
     log.error("a search failed unexpectedly; no data is affected", cause);
     return new CommandException("ERR The search failed; see the logs of the shards' leaders");
   }
@@ -175,6 +215,8 @@ final class SearchCalls {
         respond(reply, first);
       } catch (CommandException outOfMemory) {
         respond(outOfMemory.reply(), first);
+      } catch (RejectedExecutionException overloaded) {
+        respond(RequestLimits.TIMEOUT, first);
       }
     });
     return first;
@@ -182,8 +224,14 @@ final class SearchCalls {
 
   private void respond(Reply reply, CompletableFuture<byte[]> first) {
     long heapBytes = ReplySize.of(reply);
-    ByteSink encoded = new ByteSink(Math.toIntExact(heapBytes));
-    ReplyCodec.encode(reply, encoded, encoded::block);
+    ByteSink encoded =
+        Computation.call(
+            heapBytes,
+            () -> {
+              ByteSink sink = new ByteSink(Math.toIntExact(heapBytes));
+              ReplyCodec.encode(reply, sink, sink::block);
+              return sink;
+            });
     long transfer = ThreadLocalRandom.current().nextLong();
     BlockingQueue<CompletableFuture<byte[]>> requests = new LinkedBlockingQueue<>();
     transfers.put(transfer, requests);

@@ -2,6 +2,8 @@ package io.flotilla.node.search;
 
 import io.flotilla.node.search.QueryCall.Part;
 import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.work.Computation;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.search.replica.IndexStatus;
 import io.flotilla.search.replica.ReplicaIndex;
 import io.flotilla.search.replica.ShardView;
@@ -17,10 +19,9 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
-import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
 /** One shard's part of a query, on its leader: a read index, then a view, then Lucene. */
@@ -32,7 +33,11 @@ final class ShardQuery {
   private final QueryCall call;
   private final Reservation memory;
   private final long deadlineNanos;
-  private volatile boolean abandoned;
+
+  /** Completes early if the query is cancelled. */
+  private final CompletableFuture<Part> part = new CompletableFuture<>();
+
+  private volatile @Nullable Future<Part> queued;
 
   ShardQuery(QueryCall call, Reservation memory) {
     this.call = call;
@@ -41,7 +46,7 @@ final class ShardQuery {
   }
 
   /** Blocks until it has a result, or throws the client's error. */
-  Part run(IndexCatalog catalog, LocalIndexes indexes, ThreadPoolExecutor searchers) {
+  Part run(IndexCatalog catalog, LocalIndexes indexes, WorkQueue searchers) {
     CompletableFuture<Long> readIndex = indexes.shards.confirmedIndex(call.group());
     if (!catalog.awaitVersion(call.version(), Duration.ofNanos(call.timeoutNanos()))) {
       return Part.NONE;
@@ -50,7 +55,10 @@ final class ShardQuery {
     if (index == null || index.id() != call.indexId()) {
       throw new CommandException(QueryCall.INDEX_CHANGED);
     }
-    SearchRequest request = SearchRequest.parse(index.definition(), call.argv(), memory::add);
+    SearchRequest request =
+        Computation.call(
+            QueryCall.bytes(call.argv()),
+            () -> SearchRequest.parse(index.definition(), call.argv(), memory::add));
     IndexerThread thread = indexes.threadOf(call.group(), index.id());
     ReplicaIndex local = thread == null ? null : thread.indexer.index(index.id());
     if (thread == null || local == null) {
@@ -67,28 +75,46 @@ final class ShardQuery {
             view.cancel(false);
           }
         });
-    AtomicReference<@Nullable Runnable> queued = new AtomicReference<>();
-    CompletableFuture<Part> part =
-        view.thenApplyAsync(
-            opened -> search(request, opened, local),
-            task -> {
-              queued.set(task);
-              searchers.execute(task);
+    var unusedStage =
+        view.thenCompose(opened -> enqueue(searchers, request, opened, local))
+            .whenComplete((result, failure) -> {
+              if (failure == null) {
+                part.complete(result);
+              } else {
+                part.completeExceptionally(failure);
+              }
             });
     try {
-      return await(part, view, request, local);
+      return await(view, request, local);
     } finally {
-      abandoned = true;
+      cancel();
       view.cancel(false);
-      Runnable task = queued.get();
-      if (task != null && !part.isDone() && searchers.remove(task)) {
-        task.run(); // It only closes its view.
+      Future<Part> task = queued;
+      if (task != null) {
+        var unusedDrop = searchers.drop(task);
       }
     }
   }
 
-  private Part await(
-      Future<Part> part, Future<ShardView> view, SearchRequest request, ReplicaIndex local) {
+  /** Ends the query at its next check of the time. Does not block. */
+  void cancel() {
+    if (!part.isDone()) {
+      part.completeExceptionally(new CommandException(RequestLimits.TIMEOUT));
+    }
+  }
+
+  private CompletableFuture<Part> enqueue(
+      WorkQueue searchers, SearchRequest request, ShardView view, ReplicaIndex local) {
+    CompletableFuture<Part> task = searchers.submit(() -> search(request, view, local));
+    queued = task;
+    return task.whenComplete((result, failure) -> {
+      if (failure instanceof RejectedExecutionException || task.isCancelled()) {
+        view.close();
+      }
+    });
+  }
+
+  private Part await(Future<ShardView> view, SearchRequest request, ReplicaIndex local) {
     while (true) {
       Part result = poll(part, Math.min(BUILD_WAIT_NANOS, deadlineNanos - System.nanoTime()));
       if (result != null) {
@@ -131,10 +157,12 @@ final class ShardQuery {
 
   private Part search(SearchRequest request, ShardView view, ReplicaIndex local) {
     try (view) {
-      if (abandoned) {
+      if (part.isDone()) {
         throw new CommandException(RequestLimits.TIMEOUT);
       }
-      RequestLimits limits = new RequestLimits(System::nanoTime, deadlineNanos, memory::add);
+      RequestLimits limits =
+          new RequestLimits(
+              () -> part.isDone() ? deadlineNanos : System.nanoTime(), deadlineNanos, memory::add);
       return view.slots().isEmpty()
           ? Part.NONE
           : new Part(view.slots(), request.runOnShard(view.index(), view.excluded(), limits));

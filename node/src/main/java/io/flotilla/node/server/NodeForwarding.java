@@ -17,12 +17,12 @@ import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.transactions.NodeCoordinator;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
 import java.time.Duration;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
+import java.util.concurrent.Executor;
 
 /**
  * Forwarding between this node and the shards' leaders, and the coordinator that uses it. A node
@@ -35,7 +35,10 @@ final class NodeForwarding implements AutoCloseable {
    */
   private static final Duration TIME_TO_DISCARD = Duration.ofMinutes(2);
 
-  private final ExecutorService codec = Executors.newVirtualThreadPerTaskExecutor();
+  /** Its messages are already admitted to the memory pool, so none is rejected. */
+  private final Executor codec =
+      new WorkQueue("codec", Math.max(2, WorkQueue.halfOfCores()), 0).continuations();
+
   private final ClientServer clients;
   private final ClusterViews views;
   private final LeaderHints hints;
@@ -147,6 +150,5 @@ final class NodeForwarding implements AutoCloseable {
   public void close() {
     coordinator.close();
     forwarder.close();
-    codec.shutdownNow();
   }
 }

@@ -16,6 +16,7 @@ import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.search.IndexReports;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -58,6 +59,11 @@ final class RunningNodeInfo implements NodeInfo {
    */
   private static final Executor POLL_EXECUTOR =
       CompletableFuture.delayedExecutor(5, TimeUnit.MILLISECONDS);
+
+  /** Further concurrent requests get the previous reading. */
+  private static final int MAX_QUEUED_USAGE_READS = 16;
+
+  private final WorkQueue usageReads = new WorkQueue("usage", 1, MAX_QUEUED_USAGE_READS);
 
   private final NodeConfig config;
   private final NodeId self;
@@ -250,8 +256,9 @@ final class RunningNodeInfo implements NodeInfo {
     CompletableFuture<?> counted =
         CompletableFuture.allOf(
             forEachReplica(this::refresh),
-            CompletableFuture.runAsync(
-                () -> processUsage = ProcessUsage.now(), Thread::startVirtualThread));
+            usageReads
+                .submit(() -> processUsage = ProcessUsage.now())
+                .exceptionally(rejected -> processUsage));
     return member == null
         ? counted
         : CompletableFuture.allOf(counted, storageUsage.refresh(member.raft()));

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -15,6 +16,9 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.statemachine.transcripts.RespConnection;
 import java.io.File;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -22,6 +26,7 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -112,6 +117,31 @@ final class SearchClusterTest {
         assertThat(client.receive()).isEqualTo(Reply.array(Reply.integer(i)));
       }
     }
+  }
+
+  /** The query would compute for minutes. It runs first, because cursors also hold memory. */
+  @Test
+  @Order(1)
+  void searchOfAClientThatHasGoneStopsOnEveryNode() throws IOException {
+    Supplier<List<Long>> searching =
+        () ->
+            nodes.names().stream()
+                .map(node -> requireNonNull(nodes.node(node).member()).shards().heap().pool())
+                .map(pool -> pool.reservedBytes(MemoryUse.SEARCH))
+                .toList();
+    try (RespConnection writer = connect("n1", "plain")) {
+      create(writer, "gone", 600, "x".repeat(10_000));
+      assertFindsAll(writer, "gone", 600);
+    }
+    await().until(searching::get, bytes -> bytes.stream().allMatch(each -> each == 0));
+    String filter = " FILTER " + "strlen(upper(@body))+".repeat(50) + "1>0";
+    try (Socket client = new Socket(InetAddress.getLoopbackAddress(), nodes.port("n2", "plain"))) {
+      client.setSoLinger(true, 0);
+      String query = "FT.AGGREGATE gone * TIMEOUT 0 LOAD 1 @body" + filter.repeat(50) + "\r\n";
+      client.getOutputStream().write(Ascii.bytes(query));
+      await().until(searching::get, bytes -> bytes.stream().filter(each -> each > 0).count() > 1);
+    }
+    await().until(searching::get, bytes -> bytes.stream().allMatch(each -> each == 0));
   }
 
   @Test

@@ -167,7 +167,9 @@ public final class Coordinator {
         awaitLocks(attempt);
       }
       Outcome replied =
-          footprint.hasScript ? shards.compute(() -> execute(attempt)) : execute(attempt);
+          footprint.hasScript || shards.hasFullMemory()
+              ? shards.compute(() -> execute(attempt))
+              : execute(attempt);
       if (mode.locks() && !needsFullMemory) {
         // The home may have no quorum. If there is no memory for waiting, it keeps its own.
         var unused = shards.keepForWaiting(attempt.retainedBytes());

@@ -1,0 +1,26 @@
+package io.flotilla.node.search;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import org.junit.jupiter.api.Test;
+
+/** A client that only ends its input still gets its results. */
+final class AbandonmentTest {
+  private long nowNanos;
+  private final Abandonment search = new Abandonment(() -> nowNanos).begin();
+
+  @Test
+  void inputThatEndsWithTheCommandAbandonsNothing() {
+    search.inputEnded();
+    nowNanos += 100 * Abandonment.MIN_WAIT.toNanos();
+    assertThat(search.getAsBoolean()).isFalse();
+  }
+
+  @Test
+  void inputThatEndsLaterAbandonsOnlyTheRunningSearch() {
+    nowNanos += Abandonment.MIN_WAIT.toNanos();
+    search.inputEnded();
+    assertThat(search.getAsBoolean()).isTrue();
+    assertThat(search.begin().getAsBoolean()).isFalse();
+  }
+}
