@@ -81,15 +81,21 @@ public final class FaultyDisk {
     }
   }
 
-  /** Returns the launcher's variables that run a node on this JDK, with the patch. */
-  static Map<String, String> environment() {
+  /**
+   * Returns the launcher's variables that run a node on this JDK, with the patch. It keeps the JVM
+   * flags of {@code others}.
+   */
+  static Map<String, String> environment(Map<String, String> others) {
     return Map.of(
         "FLOTILLA_JAVA_HOME",
         System.getProperty("java.home"),
         "FLOTILLA_AOT",
         "off",
         "FLOTILLA_NODE_OPTS",
-        System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", "") + " " + JVM_FLAG);
+        others.getOrDefault(
+                "FLOTILLA_NODE_OPTS", System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", ""))
+            + " "
+            + JVM_FLAG);
   }
 
   /** Writes the classes that {@link #JVM_FLAG} loads. */

@@ -92,7 +92,7 @@ public final class NodeProcesses implements Cluster {
       Set<Extra> extras) {
     Map<String, String> variables = new HashMap<>(environment);
     if (extras.contains(Extra.FAULTY_DISKS)) {
-      variables.putAll(FaultyDisk.environment());
+      variables.putAll(FaultyDisk.environment(environment));
     }
     NodeByNodeCluster processes = new NodeByNodeCluster(directory, nodes);
     processes.set(settings);

@@ -64,10 +64,10 @@ import org.jspecify.annotations.Nullable;
  * reads, and checks the histories.
  *
  * <p>The run passes if every workload's checker passes; all replicas have equal digests at the same
- * log index; no process exited unexpectedly; every workload makes progress within {@link
- * #RECOVERY_TIMEOUT} after each fault; and the cluster is healthy after the last fault. The last
- * two matter as much as the others, because a system that rejects every request violates no safety
- * property.
+ * log index; no process exited unexpectedly or failed an assertion; every workload makes progress
+ * within {@link #RECOVERY_TIMEOUT} after each fault; and the cluster is healthy after the last
+ * fault. The last two matter as much as the others, because a system that rejects every request
+ * violates no safety property.
  */
 final class ChaosRun {
   /** Nodes copy journaled entries to their log segments twice a second. */
@@ -191,7 +191,8 @@ final class ChaosRun {
   private Cluster start() {
     if (plan.containers()) {
       boolean smallDisks = Faults.extras(plan.faults()).contains(NodeProcesses.Extra.SMALL_DISKS);
-      return NodeContainers.start(directory, plan.nodes(), settings(), environment, smallDisks);
+      return NodeContainers.start(
+          directory, plan.nodes(), settings(), NodeAssertions.enable(environment, ""), smallDisks);
     }
     boolean relayed = plan.faults().stream().anyMatch(Faults::needsNetwork);
     Set<NodeProcesses.Extra> extras = new HashSet<>(Faults.extras(plan.faults()));
@@ -199,7 +200,13 @@ final class ChaosRun {
       extras.add(NodeProcesses.Extra.PLAIN_PORTS);
     }
     return NodeProcesses.start(
-        directory, plan.nodes(), settings(), relayed, plan.roundTrip(), environment, extras);
+        directory,
+        plan.nodes(),
+        settings(),
+        relayed,
+        plan.roundTrip(),
+        NodeAssertions.enable(environment, testbed.nodeOptions()),
+        extras);
   }
 
   private Result run(Cluster cluster, BooleanSupplier isDecided) {
@@ -250,6 +257,7 @@ final class ChaosRun {
     String verify = verify(cluster);
     checkHistories();
     compareWithLog(archive);
+    checkAssertions(cluster);
     return result(verify, context);
   }
 
@@ -603,6 +611,14 @@ final class ChaosRun {
       log(when + ", " + check.summary());
     } else {
       violation(when + ", only " + check.summary());
+    }
+  }
+
+  private void checkAssertions(Cluster cluster) {
+    int nodes =
+        cluster instanceof NodeProcesses processes ? processes.spare() + 1 : cluster.nodes();
+    for (int node = 0; node < nodes; node++) {
+      NodeAssertions.failures(Cluster.nameOf(node), cluster.log(node)).forEach(this::violation);
     }
   }
 

@@ -51,7 +51,9 @@ final class Backpressure {
 
   /** Releases reserved bytes. */
   void release(long count) {
-    if (bytes.addAndGet(-count) <= low && active) {
+    long total = bytes.addAndGet(-count);
+    assert total >= 0 : "released " + -total + " bytes more than were reserved";
+    if (total <= low && active) {
       deactivate();
     }
   }

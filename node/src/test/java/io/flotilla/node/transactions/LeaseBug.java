@@ -165,6 +165,7 @@ enum LeaseBug {
     return switch (this) {
       case ALL_KEYS_PENDING, PIPELINE_STAYS_IN_ROUNDS -> LeaseCosts.LOCAL_READS;
       case WAIT_WITHOUT_FLAG, GRANT_WHILE_BEHIND, GRANT_AFTER_DELAY -> LeaseCosts.WRITE_DELAY;
+      case COMMIT_WITHOUT_HOLDER -> "a commit passes an active hold";
       default -> "no serial order";
     };
   }

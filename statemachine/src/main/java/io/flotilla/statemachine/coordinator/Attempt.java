@@ -506,7 +506,14 @@ final class Attempt implements AutoCloseable {
     }
   }
 
+  /** Waiting is free of deadlocks only while the attempt holds no lock on a later shard. */
+  private boolean mayWaitAt(Participant next) {
+    return participants.tailMap(next.shard).values().stream().noneMatch(each -> each.holdsLocks);
+  }
+
   private void exchange(List<Participant> round, boolean waits) {
+    assert !waits || (round.size() == 1 && mayWaitAt(round.getFirst()))
+        : "waits out of order at shard " + round.getFirst().shard;
     readLast = round.size() == 1 && round.getFirst().sequence == 0 ? round.getFirst() : null;
     long maxReplyBytes = Math.max(0, shards.memoryBytes() - replyBytes) / round.size();
     List<Shards.Response> responses =

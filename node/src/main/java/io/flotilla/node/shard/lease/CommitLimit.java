@@ -66,6 +66,8 @@ final class CommitLimit {
       }
       waitedTerm = term;
       long limit = holds.isEmpty() ? quorumIndex : limitOfHolds(now, quorumIndex);
+      assert holds.values().stream().allMatch(hold -> hold.allows(now, limit))
+          : "a commit passes an active hold: index=" + limit;
       allowedIndex = Math.max(allowedIndex, limit);
       return limit;
     }

@@ -38,6 +38,9 @@ final class Hold {
 
   private long awaitedNanos;
 
+  /** The highest index that the follower has reported during a hold. */
+  private long matchedIndex = NONE;
+
   Hold(long nowNanos, long committedIndex) {
     endNanos = nowNanos;
     refusedUntilNanos = nowNanos;
@@ -46,6 +49,11 @@ final class Hold {
 
   long remainingNanos(long nowNanos) {
     return endNanos - nowNanos;
+  }
+
+  /** Whether a commit check may return this index. */
+  boolean allows(long nowNanos, long index) {
+    return remainingNanos(nowNanos) <= 0 || index <= matchedIndex;
   }
 
   boolean isUnused(long nowNanos) {
@@ -67,6 +75,7 @@ final class Hold {
 
   /** Records the follower's progress at a commit check during the hold. */
   void recordProgress(long nowNanos, long matchIndex, long quorumIndex) {
+    matchedIndex = Math.max(matchedIndex, matchIndex);
     checkLag(nowNanos);
     if (nowNanos - refusedUntilNanos < 0 || matchIndex < awaitedIndex) {
       return;
