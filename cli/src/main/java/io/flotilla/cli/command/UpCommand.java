@@ -24,6 +24,7 @@ import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.StatusRequest;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -308,7 +309,7 @@ public final class UpCommand implements Callable<Integer> {
 
   private boolean wasRemoved(LocalCluster cluster, NodePlan node) {
     return !isMember(node)
-        && NodeProcess.tail(cluster.logOf(node), LAST_START_LINES).contains("its id is retired");
+        && ProtocolMessage.ID_RETIRED.isIn(NodeProcess.tail(cluster.logOf(node), LAST_START_LINES));
   }
 
   private LocalClusterPlan grown(LocalCluster cluster, LocalClusterPlan plan, int count)
@@ -665,7 +666,7 @@ public final class UpCommand implements Callable<Integer> {
     String last =
         NodeProcess.tail(log, LAST_START_LINES)
             .lines()
-            .filter(line -> line.contains("the previous process ended"))
+            .filter(ProtocolMessage.PREVIOUS_EXIT::isIn)
             .reduce((earlier, later) -> later)
             .orElse("");
     return NodeProcess.tail(log, TAIL_LINES).contains(last) ? "" : last;

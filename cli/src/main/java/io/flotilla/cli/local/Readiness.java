@@ -6,6 +6,7 @@ import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.json.JsonMapping;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -19,7 +20,12 @@ public final class Readiness {
   /** The progress of loading snapshots, applying entries or building an index. */
   private static final Pattern POSITION =
       Pattern.compile(
-          "\\d+ of \\d+ MiB|files, \\d+ MiB|reading its logs|entry \\d+ of|\\S+ is \\d+% built");
+          String.join(
+              "|",
+              "(\\d+ of )?\\d+ " + Pattern.quote(ProtocolMessage.SNAPSHOT_PROGRESS.text()),
+              Pattern.quote(ProtocolMessage.READING_LOGS.text()),
+              Pattern.quote(ProtocolMessage.REPLAY_PROGRESS.text()) + " \\d+",
+              "\\S+ is \\d+% built"));
 
   private Readiness() {}
 
@@ -51,7 +57,7 @@ public final class Readiness {
         problems.addAll(problemsOf(node, status, nodeNames));
       }
     }
-    if (problems.stream().anyMatch(problem -> problem.endsWith("its search indexes"))) {
+    if (problems.stream().anyMatch(ProtocolMessage.RESTORING_INDEXES::isIn)) {
       status.getSearchIndexesList().stream()
           .filter(index -> index.getPercentBuilt() < 100)
           .forEach(index ->
@@ -70,8 +76,8 @@ public final class Readiness {
   /** Whether the node serves, but stays unready until someone restores the cluster's redundancy. */
   private static boolean needsOperator(
       NodeStatus node, ClusterStatus status, Set<String> nodeNames) {
-    return node.getNotReady().startsWith("has not finished replacing")
-        || (node.getNotReady().startsWith("is waiting for links")
+    return ProtocolMessage.REPLACING_NODE.isIn(node.getNotReady())
+        || (ProtocolMessage.WAITING_FOR_LINKS.isIn(node.getNotReady())
             && status.getNodesList().stream()
                 .anyMatch(other -> !other.getReachable() && !nodeNames.contains(other.getName())));
   }

@@ -22,7 +22,7 @@ final class ReadinessTest {
             "n4 is loading its data (verifying its files, 8 MiB of snapshots read)",
             "n3 is not ready: no leader for shard 0 (for 9 s)");
     assertThat(Readiness.positions(problems))
-        .containsExactly("5 of 90 MiB", "entry 7 of", "files, 8 MiB");
+        .containsExactly("5 of 90 MiB of snapshots", "(entry 7", "8 MiB of snapshots");
   }
 
   @Test

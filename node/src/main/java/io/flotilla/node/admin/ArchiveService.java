@@ -21,6 +21,7 @@ import io.flotilla.proto.archiving.UploadLogRequest;
 import io.flotilla.proto.archiving.UploadLogResponse;
 import io.flotilla.proto.archiving.UploadSnapshotRequest;
 import io.flotilla.proto.archiving.UploadSnapshotResponse;
+import io.flotilla.statemachine.command.CommandException;
 import io.grpc.Context;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
@@ -91,11 +92,13 @@ public final class ArchiveService extends ArchivingGrpc.ArchivingImplBase {
           } catch (ArchiveException e) {
             throw failure(e);
           } catch (IOException e) {
-            String message = String.valueOf(e.getMessage());
+            boolean unknown =
+                e.getCause() instanceof CommandException cause
+                    && cause.reply().code().equals("TIMEOUT");
             throw new AdminException(
-                message.startsWith("outcome unknown") ? Kind.UNKNOWN_OUTCOME : Kind.UNAVAILABLE,
+                unknown ? Kind.UNKNOWN_OUTCOME : Kind.UNAVAILABLE,
                 "archive-unavailable",
-                message);
+                String.valueOf(e.getMessage()));
           }
         });
   }

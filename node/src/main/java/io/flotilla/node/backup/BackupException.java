@@ -1,5 +1,7 @@
 package io.flotilla.node.backup;
 
+import io.flotilla.proto.text.ProtocolMessage;
+
 /** Signals a failed backup. The cluster is unchanged. */
 public final class BackupException extends Exception {
   private static final long serialVersionUID = 1L;
@@ -19,6 +21,6 @@ public final class BackupException extends Exception {
 
   /** Whether the heaps are too full for a large value, so that repeating is futile. */
   public boolean lacksMemory() {
-    return !partial && String.valueOf(getMessage()).contains(BackupMemory.TOO_LARGE);
+    return !partial && ProtocolMessage.NO_HEAP_FOR_COPY.isIn(getMessage());
   }
 }

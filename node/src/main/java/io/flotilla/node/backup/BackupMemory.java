@@ -1,5 +1,6 @@
 package io.flotilla.node.backup;
 
+import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.io.UncheckedIOException;
@@ -14,9 +15,6 @@ import java.util.function.LongPredicate;
  * <p>Thread-safe.
  */
 final class BackupMemory {
-  /** Part of the message of a failure to reserve. */
-  static final String TOO_LARGE = "the heap has no space for a copy of a large value";
-
   /** The size of a value that needs no reservation, and the unit of reservations. */
   static final int STEP_BYTES = 4 << 20;
 
@@ -62,7 +60,7 @@ final class BackupMemory {
       if (!heap.test(more)) {
         throw new UncheckedIOException(
             new IOException(
-                TOO_LARGE
+                ProtocolMessage.NO_HEAP_FOR_COPY.text()
                     + ", which takes at least "
                     + ((keptBytes + bytes) >> 20)
                     + " MiB: raise -Xmx, delete keys, or use `flotilla archive export`"));

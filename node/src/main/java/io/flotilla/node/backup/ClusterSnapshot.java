@@ -1,6 +1,5 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.node.raft.ScheduledSnapshot;
 import io.flotilla.proto.admin.SlotRange;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -10,6 +9,7 @@ import io.flotilla.proto.nodes.CutCount;
 import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.bytes.HashSlot;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -192,7 +192,7 @@ final class ClusterSnapshot {
     try {
       nodes.schedule(part.exporter, part.request);
     } catch (IOException e) {
-      boolean busy = String.valueOf(e.getMessage()).contains(ScheduledSnapshot.BUSY);
+      boolean busy = ProtocolMessage.SNAPSHOT_IN_PROGRESS.isIn(e.getMessage());
       if (!busy && !Thread.currentThread().isInterrupted()) {
         failedNodes.add(part.exporter.getId());
       }

@@ -1,6 +1,6 @@
 package io.flotilla.node.backup;
 
-import io.flotilla.node.raft.ScheduledSnapshot;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -26,10 +26,10 @@ final class SnapshotRetries {
   @Nullable Duration delayAfter(String reason) {
     long delayMillis = backoffMillis;
     backoffMillis = Math.min(2 * backoffMillis, MAX_BACKOFF_MILLIS);
-    if (reason.contains(ScheduledSnapshot.BUSY)) {
+    if (ProtocolMessage.SNAPSHOT_IN_PROGRESS.isIn(reason)) {
       busyMillis += delayMillis;
     } else {
-      failures += reason.contains(BackupMemory.TOO_LARGE) ? FAILURES_PER_FULL_HEAP : 1;
+      failures += ProtocolMessage.NO_HEAP_FOR_COPY.isIn(reason) ? FAILURES_PER_FULL_HEAP : 1;
     }
     return failures < MAX_FAILURES && busyMillis <= MAX_BUSY_WAIT.toMillis()
         ? Duration.ofMillis(delayMillis)

@@ -2,7 +2,7 @@ package io.flotilla.node.forwarding;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Message.End;
-import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.util.List;
 
 /**
@@ -11,7 +11,7 @@ import java.util.List;
  */
 enum MemoryRejection {
   /** The run fits once others have completed, so its origin retries. */
-  OVERLOADED(End.REJECTED, ShardReplica.LEADER_MEMORY_FULL),
+  OVERLOADED(End.REJECTED, ProtocolMessage.LEADER_MEMORY_FULL.text()),
   /** The run has waited, and memory is now reserved for its next attempt. */
   SEND_AGAIN(End.REJECTED, "the request had to wait for memory on the shard's leader"),
   OUT_OF_MEMORY(End.REJECTED, "the request does not fit in the free heap of the shard's nodes"),

@@ -141,7 +141,7 @@ final class ReceivedRun implements ConnectionListener {
   /** Submits the commands up to the first that is rejected. */
   private void start() {
     term = shard.term();
-    logsReplyLimit = shard.limitsForwardedReplies();
+    logsReplyLimit = shard.features().limitsForwardedReplies();
     if (stepClass == StepClass.NONE) {
       addCommands(execute.numbers());
     } else {
@@ -361,7 +361,7 @@ final class ReceivedRun implements ConnectionListener {
 
   /** The applied index at which the first reads ran; 0 if entries were applied between them. */
   private long commonReadIndex(int count) {
-    if (count == 0 || count > parts.size() || !shard.supportsChains()) {
+    if (count == 0 || count > parts.size() || !shard.features().supportsChains()) {
       return 0;
     }
     long first = parts.getFirst().readAtIndex();
@@ -458,7 +458,7 @@ final class ReceivedRun implements ConnectionListener {
 
     @Override
     protected void onLockWait() {
-      if (!reportedLockWait && shard.reportsLockWaits()) {
+      if (!reportedLockWait && shard.features().reportsLockWaits()) {
         reportedLockWait = true;
         receiver.home.execute(
             () -> origin.link.send(new Message.WaitsForLock(execute.group(), execute.attempt())));

@@ -6,6 +6,7 @@ import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.readindex.OriginTerm;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.HashMap;
@@ -23,7 +24,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Receiver {
   /** The rejection by a node that is not the ready leader. Origins compare it. */
-  static final Failure.NotReady ELECTION = new Failure.NotReady("an election is in progress");
+  static final Failure.NotReady ELECTION = new Failure.NotReady(ProtocolMessage.ELECTION.text());
 
   /** Identifies an attempt among those of one origin. */
   private record Attempt(GroupId group, long number) {}
@@ -108,7 +109,7 @@ public final class Receiver {
     private void execute(Message.Execute execute) {
       ShardReplica shard = shards.apply(execute.group());
       boolean chained = execute.numbers() != null && execute.numbers().predecessor() != 0;
-      if (shard == null || !shard.isLeading() || (chained && !shard.supportsChains())) {
+      if (shard == null || !shard.isLeading() || (chained && !shard.features().supportsChains())) {
         link.send(
             new Message.Result(
                 execute.group(),

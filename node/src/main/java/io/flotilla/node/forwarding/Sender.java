@@ -4,8 +4,8 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.Message.End;
 import io.flotilla.node.peer.MalformedFrameException;
-import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.readindex.OriginTerm;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
@@ -81,7 +81,7 @@ final class Sender {
       Message.Outcome.of(
           Reply.error(
               "TRYAGAIN overloaded: "
-                  + ShardReplica.LOCK_WAITERS_FULL
+                  + ProtocolMessage.LOCK_WAITERS_FULL.text()
                   + "; the command was not run"));
 
   private final Forwarder forwarder;
@@ -378,7 +378,7 @@ final class Sender {
     }
     if (!run.mayHaveRun
         && run.stepClass == StepClass.NONE
-        && result.reason().equals(ShardReplica.LOCK_WAITERS_FULL)) {
+        && ProtocolMessage.LOCK_WAITERS_FULL.isIn(result.reason())) {
       run.addOutcomes(Collections.nCopies(run.calls.size(), LOCK_WAITERS_FULL), 0);
     }
     if (run.isComplete()) {
@@ -434,8 +434,8 @@ final class Sender {
     }
     return MemoryRejection.OVERLOADED.matches(result)
             || MemoryRejection.SEND_AGAIN.matches(result)
-            || result.reason().equals(ShardReplica.LOCK_WAIT_TIMED_OUT)
-            || result.reason().equals(ShardReplica.LOCK_WAITERS_FULL)
+            || ProtocolMessage.LOCK_WAIT_TIMED_OUT.isIn(result.reason())
+            || ProtocolMessage.LOCK_WAITERS_FULL.isIn(result.reason())
         ? new Failure.Overloaded(result.reason())
         : new Failure.NotReady(result.reason());
   }

@@ -1,6 +1,7 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.EnumMap;
@@ -189,7 +190,13 @@ public final class ReplicaReadiness {
       }
       String progress =
           now.applied() < now.committed()
-              ? " (entry " + Math.max(0, now.applied()) + " of " + now.committed() + ")"
+              ? " "
+                  + ProtocolMessage.REPLAY_PROGRESS.text()
+                  + " "
+                  + Math.max(0, now.applied())
+                  + " of "
+                  + now.committed()
+                  + ")"
               : "";
       return new Problem(now.group(), Kind.BEHIND, now.name() + progress);
     }

@@ -42,8 +42,6 @@ record Handshake(
   static final String NO_PROOF =
       "no proof of the cluster secret: all nodes need the same admin.token-file";
 
-  static final String OTHER_NODE = "this is node ";
-
   static final String SUSPENDED = "this node's data directory may be out of date";
 
   byte[] hello(NodeId expected) {
@@ -69,9 +67,15 @@ record Handshake(
       boolean bothHaveSecrets,
       Generation lastSeen,
       List<Generation> runs,
-      String rejection) {
+      String rejection,
+      boolean meantOtherNode) {
     static HelloResult reject(String reason) {
-      return new HelloResult(null, 0, 0, false, Generation.getDefaultInstance(), List.of(), reason);
+      return reject(reason, false);
+    }
+
+    static HelloResult reject(String reason, boolean meantOtherNode) {
+      return new HelloResult(
+          null, 0, 0, false, Generation.getDefaultInstance(), List.of(), reason, meantOtherNode);
     }
   }
 
@@ -96,7 +100,7 @@ record Handshake(
               + (hello.getClusterId().isEmpty() ? "none" : hello.getClusterId()));
     }
     if (!hello.getMeantNodeId().equals(self.hex())) {
-      return HelloResult.reject(OTHER_NODE + self + ", not " + hello.getMeantNodeId());
+      return HelloResult.reject("this is node " + self + ", not " + hello.getMeantNodeId(), true);
     }
     if (hello.getProtocolVersion() < OLDEST_PROTOCOL_VERSION) {
       return HelloResult.reject(
@@ -125,7 +129,8 @@ record Handshake(
         secret.exists() && !hello.getChallenge().isEmpty(),
         hello.getLastSeen(),
         hello.getRunsList(),
-        "");
+        "",
+        false);
   }
 
   byte[] welcome(NodeId peer, int version, ByteString proof) {

@@ -83,7 +83,7 @@ final class InboundPeer extends FrameChannel {
   private void handleHello(ByteString hello) {
     Handshake.HelloResult result = mesh().handshake().checkHello(hello.asReadOnlyByteBuffer());
     if (result.peer() == null) {
-      reject(result.rejection());
+      reject(result.rejection(), result.meantOtherNode());
     } else if (result.bothHaveSecrets()) {
       ByteString challenge = HandshakeProofs.newChallenge();
       challenged =
@@ -125,8 +125,12 @@ final class InboundPeer extends FrameChannel {
   }
 
   private void reject(String reason) {
+    reject(reason, false);
+  }
+
+  private void reject(String reason, boolean meantOtherNode) {
     mesh().counters().rejected();
-    if (mesh().shouldLog(reason)) {
+    if (mesh().shouldLog(reason, meantOtherNode)) {
       log.warn("rejected a connection from a peer: address={} cause={}", remoteAddress, reason);
     }
     sendAndClose(FrameKind.REFUSED, Handshake.rejected(reason));

@@ -453,8 +453,8 @@ public final class PeerMesh implements AutoCloseable {
   }
 
   /** Whether this rejection differs from the last one logged; a rejected peer keeps retrying. */
-  boolean shouldLog(String rejection) {
-    if (discoveryAddress != null && rejection.startsWith(Handshake.OTHER_NODE)) {
+  boolean shouldLog(String rejection, boolean meantOtherNode) {
+    if (discoveryAddress != null && meantOtherNode) {
       return false; // Most connections to the discovery address reach another node than intended.
     }
     boolean changed = !rejection.equals(lastRejection);

@@ -16,9 +16,6 @@ import java.util.function.BooleanSupplier;
  * failure, all remaining stages fail.
  */
 public final class ScheduledSnapshot {
-  /** The error while a replica writes another snapshot. Nodes of all versions send this text. */
-  public static final String BUSY = "another snapshot is in progress";
-
   private final BooleanSupplier due;
   private final long deadlineNanos;
   private final CompletableFuture<Void> scheduled = new CompletableFuture<>();

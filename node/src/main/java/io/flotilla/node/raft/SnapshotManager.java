@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -167,7 +168,7 @@ final class SnapshotManager {
         replica.post(() -> {
           ScheduledSnapshot earlier = pendingSchedule;
           if (running || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
-            requested.fail(new IOException(ScheduledSnapshot.BUSY));
+            requested.fail(new IOException(ProtocolMessage.SNAPSHOT_IN_PROGRESS.text()));
           } else {
             pendingSchedule = requested;
             requested.scheduled().complete(null);

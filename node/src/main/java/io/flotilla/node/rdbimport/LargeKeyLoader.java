@@ -13,6 +13,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -59,8 +60,6 @@ final class LargeKeyLoader {
 
   /** Packed parts are not idempotent, so after this many restarts a value is sent as commands. */
   private static final int MAX_PACKED_ATTEMPTS = 3;
-
-  private static final String NO_SUCH_KEY = "ERR no such key";
 
   /** A non-idempotent chunk has an unknown outcome, so the value must restart. */
   private static final class OutcomeUnknown extends RuntimeException {
@@ -332,7 +331,7 @@ final class LargeKeyLoader {
         ImportWaits.pause();
         continue;
       }
-      boolean gone = outcome.getError().startsWith(NO_SUCH_KEY);
+      boolean gone = outcome.getError().startsWith(RedisErrors.NO_SUCH_KEY.text());
       if (!gone) {
         ImportException.throwIfRejected(key, outcome);
       }

@@ -1,6 +1,7 @@
 package io.flotilla.node.replicas;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteBuffer;
@@ -72,13 +73,18 @@ public final class ApplyProgressFile {
     String ifOutOfMemory =
         " If it ran out of memory (exit code 3), raise -Xmx in FLOTILLA_NODE_OPTS.";
     if (activity == LOADING_SNAPSHOT) {
-      return "the previous process ended while loading snapshot " + entry + "." + ifOutOfMemory;
+      return ProtocolMessage.PREVIOUS_EXIT.text()
+          + " while loading snapshot "
+          + entry
+          + "."
+          + ifOutOfMemory;
     }
     if (activity != APPLYING) {
       return null;
     }
     boolean again = left.slice(0, RECORD_BYTES).equals(left.slice(RECORD_BYTES, RECORD_BYTES));
-    return "the previous process ended while applying entry "
+    return ProtocolMessage.PREVIOUS_EXIT.text()
+        + " while applying entry "
         + entry
         + (again
             ? ", as did the one before it."

@@ -313,7 +313,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       }
     } catch (ProtocolException e) {
       state = State.CLOSING;
-      if (RequestDecoder.OVER_QUERY_BUFFER.equals(e.getMessage())) {
+      if (e.isOverQueryBuffer()) {
         requestMemory.disconnections().increment();
       }
       handler().malformed(e);

@@ -9,8 +9,23 @@ package io.flotilla.node.resp;
 public final class ProtocolException extends Exception {
   private static final long serialVersionUID = 1L;
 
+  private final boolean overQueryBuffer;
+
   ProtocolException(String message) {
+    this(message, false);
+  }
+
+  private ProtocolException(String message, boolean overQueryBuffer) {
     super(message, null, false, false);
+    this.overQueryBuffer = overQueryBuffer;
+  }
+
+  static ProtocolException overQueryBuffer() {
+    return new ProtocolException("an argument is larger than client-query-buffer-limit", true);
+  }
+
+  boolean isOverQueryBuffer() {
+    return overQueryBuffer;
   }
 
   /** The error reply for the client, starting with the error code. */

@@ -55,8 +55,6 @@ public final class RequestDecoder {
   /** Overhead of an argument beyond its bytes: the array header and the reference to it. */
   static final int COST_PER_ARGUMENT = 24;
 
-  static final String OVER_QUERY_BUFFER = "an argument is larger than client-query-buffer-limit";
-
   private static final byte[] EMPTY = new byte[0];
   private static final byte[][] NO_ARGUMENTS = new byte[0][];
 
@@ -360,7 +358,7 @@ public final class RequestDecoder {
       drop(ConnectionHandler.Drop.TOO_LARGE);
     }
     if (length > sockets.queryBufferBytes() && dropping == null) {
-      throw new ProtocolException(OVER_QUERY_BUFFER);
+      throw ProtocolException.overQueryBuffer();
     }
     if (dropping == null
         && !admit(

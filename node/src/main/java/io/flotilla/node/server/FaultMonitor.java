@@ -197,7 +197,7 @@ final class FaultMonitor implements AutoCloseable {
   }
 
   private void logChange(FaultDetector.Verdict verdict) {
-    if (verdict.description().startsWith(FaultDetector.CUT_OFF) && !health.hasBeenReady()) {
+    if (verdict.cause() == LeaderFitness.CUT_OFF && !health.hasBeenReady()) {
       log.warn(
           "this node is still waiting for links after its start: {}. If its IP address has changed,"
               + " DNS may still return the old one. See docs/operations.md#change-node-addresses",

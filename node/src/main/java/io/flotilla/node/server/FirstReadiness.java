@@ -9,6 +9,7 @@ import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.List;
@@ -83,7 +84,7 @@ final class FirstReadiness {
         : state.getNodesList().stream()
             .filter(node -> node.getId().equals(self.getReplaces()))
             .filter(node -> hasLeader || holdsShard(state, node))
-            .map(node -> "has not finished replacing " + node.getName())
+            .map(node -> ProtocolMessage.REPLACING_NODE.text() + " " + node.getName())
             .findAny();
   }
 
@@ -135,6 +136,7 @@ final class FirstReadiness {
             .toList();
     return names.isEmpty()
         ? Optional.empty()
-        : Optional.of("is waiting for links to and from " + String.join(", ", names));
+        : Optional.of(
+            ProtocolMessage.WAITING_FOR_LINKS.text() + " to and from " + String.join(", ", names));
   }
 }

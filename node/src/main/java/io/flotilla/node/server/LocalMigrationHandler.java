@@ -52,7 +52,8 @@ final class LocalMigrationHandler implements MigrationHandler {
   @Override
   public MoveStanding commitMoveStep(GroupId group, MoveStep step, Duration timeout) {
     ShardReplica shard = shard(access.member(), group);
-    if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET || !shard.supportsChunking()) {
+    if (step.getStepCase() == MoveStep.StepCase.STEP_NOT_SET
+        || !shard.features().supportsChunking()) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "old-level",

@@ -16,6 +16,7 @@ import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -151,7 +152,7 @@ final class NodeHealth {
         && report.restoresIndexes()
         && !hasBeenReady()
         && peers.hasPeerThatWasReadyFirst()) {
-      summary = "has not caught up with its search indexes";
+      summary = ProtocolMessage.RESTORING_INDEXES.text();
     }
     return new Verdict(
         problems,
@@ -272,7 +273,7 @@ final class NodeHealth {
    */
   @Nullable String transferObstacle(ClusterMember member, GroupId group, NodeId target) {
     if (reportOf(member, target).restoresIndexes() && canServeSearchesElsewhere(member, group)) {
-      return "has not caught up with its search indexes";
+      return ProtocolMessage.RESTORING_INDEXES.text();
     }
     LeaderFitness theirs = reportOf(member, target).fitness();
     LeaderFitness worstAccepted =

@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.proto.metadata.Node;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
@@ -44,8 +45,9 @@ final class NodeShutdown {
   void retire() {
     if (exitCode.compareAndSet(NodeExitCode.STOPPED, NodeExitCode.RETIRED)) {
       log.error(
-          "this node was replaced or removed and its id is retired permanently, stopping"
+          "this node was replaced or removed and {} permanently, stopping"
               + " with its data unchanged: node={} id={}. Remove it from its process supervisor",
+          ProtocolMessage.ID_RETIRED.text(),
           self.getName(),
           self.getId());
       requestStop("node has been replaced or removed");

@@ -33,6 +33,7 @@ import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.Greeting;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -231,7 +232,7 @@ final class PeerLinks {
     if (shutdown.isRetired()) {
       throw new StartupException(
           NodeExitCode.RETIRED,
-          "this node has been replaced, removed or abandoned: its id is retired",
+          "this node has been replaced, removed or abandoned: " + ProtocolMessage.ID_RETIRED.text(),
           null);
     }
   }

@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.ProposalException;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -42,7 +43,8 @@ final class ChunkedCommandSender {
   static final Failure LOST =
       new Failure.NotReady("leadership changed while a large command was being replicated");
 
-  private static final Failure NO_MEMORY = new Failure.Overloaded(ShardReplica.LEADER_MEMORY_FULL);
+  private static final Failure NO_MEMORY =
+      new Failure.Overloaded(ProtocolMessage.LEADER_MEMORY_FULL.text());
 
   private static final int UNRESERVED_FRACTION = 16;
 
@@ -116,12 +118,13 @@ final class ChunkedCommandSender {
   }
 
   private boolean needsChunks(int bytes) {
-    return bytes > chunkBytes() + ENVELOPE_BYTES && shard.supportsChunking();
+    return bytes > chunkBytes() + ENVELOPE_BYTES && shard.features().supportsChunking();
   }
 
   /** The size above which a command is rejected. */
   int commandBytesMax() {
-    return Math.max(node.entryBytesMax(), shard.supportsChunking() ? node.commandBytesMax : 0);
+    return Math.max(
+        node.entryBytesMax(), shard.features().supportsChunking() ? node.commandBytesMax : 0);
   }
 
   /**

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.proto.text.ProtocolMessage;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -17,7 +18,7 @@ import java.util.concurrent.TimeUnit;
  * <p>Thread-safe.
  */
 final class LockWaitMemory {
-  static final Failure FULL = new Failure.Overloaded(ShardReplica.LOCK_WAITERS_FULL);
+  static final Failure FULL = new Failure.Overloaded(ProtocolMessage.LOCK_WAITERS_FULL.text());
 
   /** Far above the time for which a transaction normally holds its locks. */
   static final long UNCOUNTED_NANOS = TimeUnit.MILLISECONDS.toNanos(250);

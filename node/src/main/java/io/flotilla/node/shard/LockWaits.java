@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.apply.LockChecks;
 import io.flotilla.statemachine.apply.LockFootprint;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -41,7 +42,8 @@ import org.jspecify.annotations.Nullable;
  * loop.
  */
 final class LockWaits {
-  static final Failure TIMED_OUT = new Failure.Overloaded(ShardReplica.LOCK_WAIT_TIMED_OUT);
+  static final Failure TIMED_OUT =
+      new Failure.Overloaded(ProtocolMessage.LOCK_WAIT_TIMED_OUT.text());
 
   /**
    * A forwarded waiter keeps its sender's floor from rising, which stops all of that node's writes

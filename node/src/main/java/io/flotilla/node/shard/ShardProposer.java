@@ -173,7 +173,9 @@ final class ShardProposer {
               "a command of more than "
                   + shard.chunkSender.commandBytesMax()
                   + " bytes is too large (see write.max-command-mebibytes"
-                  + (shard.supportsChunking() ? ")" : ", or run 'flotilla upgrade finalize')")));
+                  + (shard.features().supportsChunking()
+                      ? ")"
+                      : ", or run 'flotilla upgrade finalize')")));
       tooLarge.deliver();
     }
     maybePostLockReview();
@@ -332,7 +334,7 @@ final class ShardProposer {
             log.propose(control);
           }
         } else if (batch != null) {
-          if (batch.budget == null && shard.hasBudgets()) {
+          if (batch.budget == null && shard.features().hasBudgets()) {
             batch.budget = shard.budget();
           }
           batch.seal(
@@ -390,8 +392,9 @@ final class ShardProposer {
       checkingAdmission = inFlight == 0 && shard.tryExecute(this::checkAdmission);
       return null;
     }
-    boolean chained = window.size() > 1 && shard.supportsChains();
-    batch = inFlight > 0 && shard.hasBudgets() ? takeOverlapping(chained) : queue.remove();
+    boolean chained = window.size() > 1 && shard.features().supportsChains();
+    batch =
+        inFlight > 0 && shard.features().hasBudgets() ? takeOverlapping(chained) : queue.remove();
     if (batch == null) {
       return null;
     }
@@ -435,7 +438,7 @@ final class ShardProposer {
 
   private boolean needsAdmissionCheck(WriteBatch batch) {
     return !batch.admitted
-        && (shard.hasBudgets()
+        && (shard.features().hasBudgets()
             ? batch.mayNeedReplies
             : shard.isLimited() && batch.requests().stream().anyMatch(Request::mayAmplify));
   }

@@ -67,20 +67,6 @@ import org.slf4j.LoggerFactory;
 public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private static final Logger logger = LoggerFactory.getLogger(ShardReplica.class);
 
-  /**
-   * The reason of the {@link Failure.Overloaded} for a request that has waited for locks in vain.
-   */
-  public static final String LOCK_WAIT_TIMED_OUT =
-      "timed out waiting for a key that a transaction has locked";
-
-  /** The reason for ending a wait that exceeds the {@link LockWaitMemory}. Origins compare it. */
-  public static final String LOCK_WAITERS_FULL =
-      "requests that wait for locked keys hold too much memory";
-
-  /** The reason for refusing a large command that has waited for memory. Origins compare it. */
-  public static final String LEADER_MEMORY_FULL =
-      "in-flight requests hold too much memory on the shard's leader";
-
   /** Bytes that a CHECK digests per task on the loop: about 100 µs. */
   private static final int CHECK_STEP_BYTES = 64 * 1024;
 
@@ -143,13 +129,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private volatile boolean hasOpenTransactions;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile ArchiveState archiveState = ArchiveState.getDefaultInstance();
-  private volatile boolean supportsOriginTerms;
-  private volatile boolean supportsChunking;
-  private volatile boolean hasBudgets;
-  private volatile boolean hasMicros;
-  private volatile boolean supportsChains;
-  private volatile boolean reportsLockWaits;
-  private volatile boolean limitsForwardedReplies;
+  private volatile ShardFeatures features = new ShardFeatures(FeatureLevel.FIRST);
 
   ShardReplica(
       LocalShards node,
@@ -286,7 +266,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
    * while the leader may be too old to decode it.
    */
   public long originTerm() {
-    return supportsOriginTerms ? Math.max(log.currentTerm(), OriginTerm.NONE) : OriginTerm.NONE;
+    return features.supportsOriginTerms()
+        ? Math.max(log.currentTerm(), OriginTerm.NONE)
+        : OriginTerm.NONE;
   }
 
   @Override
@@ -312,29 +294,14 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     return slots;
   }
 
-  /** Whether the shard's feature level supports chunked commands. */
-  public boolean supportsChunking() {
-    return supportsChunking;
-  }
-
-  /** Whether the shard's feature level lets a connection's commands overlap in several entries. */
-  public boolean supportsChains() {
-    return supportsChains;
-  }
-
-  /** Whether all origins understand the report that a run waits for a lock. Thread-safe. */
-  public boolean reportsLockWaits() {
-    return reportsLockWaits;
+  /** The features as of the last applied entry. Thread-safe. */
+  public ShardFeatures features() {
+    return features;
   }
 
   /** The node's monotonic clock. Thread-safe. */
   public long nanoTime() {
     return node.clocks.nanoTime().getAsLong();
-  }
-
-  /** Whether the state machine enforces an origin's limit on the reply to a logged command. */
-  public boolean limitsForwardedReplies() {
-    return limitsForwardedReplies;
   }
 
   /**
@@ -372,13 +339,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   /** Publishes the state machine's served slots and feature level to other threads. */
   private void publish() {
-    supportsOriginTerms = machine.featureLevel() >= FeatureLevel.ORIGIN_TERMS;
-    supportsChunking = machine.featureLevel() >= FeatureLevel.CHUNKED_COMMANDS;
-    limitsForwardedReplies = machine.featureLevel() >= FeatureLevel.REPLY_COPIES;
-    supportsChains = machine.featureLevel() >= FeatureLevel.CHAINED_WRITES;
-    reportsLockWaits = machine.featureLevel() >= FeatureLevel.LOCK_WAIT_REPORTS;
-    hasMicros = machine.featureLevel() >= FeatureLevel.MICROSECOND_TIME;
-    hasBudgets = machine.featureLevel() >= FeatureLevel.ENTRY_BUDGET;
+    features = new ShardFeatures(machine.featureLevel());
     archiveState = machine.archiveState();
     recording.update(machine);
     leases.configure(machine.leaseReads());
@@ -630,14 +591,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   // ------------------------------------------------------------------------------ proposals
 
-  /** Whether the shard's feature level lets a batch carry a budget. */
-  boolean hasBudgets() {
-    return hasBudgets;
-  }
-
   /** The next batch's timestamp, in whole milliseconds below feature level 4. */
   long batchTimeMicros() {
-    return hasMicros ? clock.nowMicros() : clock.nowMillis() * 1000;
+    return features.hasMicros() ? clock.nowMicros() : clock.nowMillis() * 1000;
   }
 
   /** Whether this node limits batches at all. */
@@ -1092,7 +1048,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
             ? WriteWindow.quorumDelayNanos(log.self(), log.voters(), node.networkDelays)
             : 0;
     queue.setNetworkDelay(nanos);
-    if (settings.hasAutomaticWindow() && supportsChains) { // Chains bound the replies in flight.
+    if (settings.hasAutomaticWindow() && features.supportsChains()) {
+      // Chains bound the replies in flight.
       proposer.setNetworkDelay(nanos);
     }
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.proto.nodes.CutCount;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -91,7 +92,7 @@ final class BackupMemoryTest {
     spareBytes = tooLittle;
     assertThatThrownBy(this::count)
         .isInstanceOf(IOException.class)
-        .hasMessageContainingAll(BackupMemory.TOO_LARGE, "-Xmx");
+        .hasMessageContainingAll(ProtocolMessage.NO_HEAP_FOR_COPY.text(), "-Xmx");
     assertThat(reservedBytes).isZero();
 
     spareBytes = enough;

@@ -15,6 +15,7 @@ import io.flotilla.proto.nodes.CutEffects;
 import io.flotilla.proto.nodes.CutPiece;
 import io.flotilla.proto.nodes.CutRequest;
 import io.flotilla.proto.nodes.MakeCutResponse;
+import io.flotilla.proto.text.ProtocolMessage;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -110,7 +111,8 @@ final class ClusterBackupTest {
         .isBetween(Duration.ofMinutes(29), Duration.ofMinutes(30));
     assertThat(totalDelay("shard 1 has no leader"))
         .isBetween(Duration.ofSeconds(25), Duration.ofSeconds(30));
-    assertThat(totalDelay("shard 1: " + BackupMemory.TOO_LARGE)).isLessThan(Duration.ofSeconds(1));
+    assertThat(totalDelay("shard 1: " + ProtocolMessage.NO_HEAP_FOR_COPY.text()))
+        .isLessThan(Duration.ofSeconds(1));
   }
 
   private static Duration totalDelay(String reason) {
@@ -241,7 +243,7 @@ final class ClusterBackupTest {
     @Override
     public void count(Node node, CutRequest request, Consumer<CutCount> output) throws IOException {
       if (request.getGroupId().equals("full")) {
-        throw new IOException(BackupMemory.TOO_LARGE);
+        throw new IOException(ProtocolMessage.NO_HEAP_FOR_COPY.text());
       }
       output.accept(CutCount.newBuilder().setDone(true).build());
     }

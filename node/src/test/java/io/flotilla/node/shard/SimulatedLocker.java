@@ -44,7 +44,7 @@ final class SimulatedLocker implements ConnectionListener {
 
   void sendSome() {
     Random random = node.world.random;
-    if (!node.shard.isLeading() || !node.shard.supportsChains()) {
+    if (!node.shard.isLeading() || !node.shard.features().supportsChains()) {
       return;
     }
     if (node.shard.hasLocks()

@@ -1,5 +1,6 @@
 package io.flotilla.node.raft.storage;
 
+import io.flotilla.proto.text.ProtocolMessage;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -18,7 +19,11 @@ public final class LoadProgress {
     stage =
         () -> {
           long verified = snapshots.get().stream().mapToLong(SnapshotFiles::verifiedBytes).sum();
-          return "verifying its files, " + verified / MIB + " MiB of snapshots read";
+          return "verifying its files, "
+              + verified / MIB
+              + " "
+              + ProtocolMessage.SNAPSHOT_PROGRESS.text()
+              + " read";
         };
   }
 
@@ -29,8 +34,12 @@ public final class LoadProgress {
         () -> {
           long loaded = snapshots.stream().mapToLong(SnapshotFiles::loadedBytes).sum();
           return loaded < total
-              ? loaded / MIB + " of " + Math.ceilDiv(total, MIB) + " MiB of snapshots"
-              : "reading its logs";
+              ? loaded / MIB
+                  + " of "
+                  + Math.ceilDiv(total, MIB)
+                  + " "
+                  + ProtocolMessage.SNAPSHOT_PROGRESS.text()
+              : ProtocolMessage.READING_LOGS.text();
         };
   }
 

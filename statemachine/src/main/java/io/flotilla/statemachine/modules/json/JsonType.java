@@ -12,7 +12,6 @@ import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.modules.json.document.CborReader;
 import io.flotilla.statemachine.modules.json.document.InvalidJsonException;
 import io.flotilla.statemachine.modules.json.document.JsonBudget;
-import io.flotilla.statemachine.modules.json.document.JsonLimits;
 import io.flotilla.statemachine.modules.json.document.JsonParser;
 import io.flotilla.statemachine.modules.json.document.PackedStream;
 
@@ -98,7 +97,7 @@ public final class JsonType implements ModuleType {
               ? JsonParser.parse(bytes, budget)
               : CborReader.read(bytes, budget));
     } catch (InvalidJsonException e) {
-      if (e.getMessage().equals(JsonLimits.TOO_LARGE)) {
+      if (e.isTooLarge()) {
         throw new UnsupportedValueException("a JSON document of more than 64 MiB");
       }
       throw new CorruptException("invalid JSON document: " + e.getMessage());

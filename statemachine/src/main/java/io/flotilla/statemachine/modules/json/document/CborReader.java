@@ -129,7 +129,7 @@ public final class CborReader {
       growth += input[i] >= 0 && input[i] < ' ' ? 5 : 0;
     }
     if (length + growth > JsonLimits.MAX_TEXT_BYTES) {
-      throw new InvalidJsonException(JsonLimits.TOO_LARGE);
+      throw InvalidJsonException.tooLarge();
     }
     budget.work(Meter.ELEMENT_STEPS + growth);
     budget.memory(growth);

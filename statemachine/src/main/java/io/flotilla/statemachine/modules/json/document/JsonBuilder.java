@@ -125,7 +125,7 @@ final class JsonBuilder {
   private void countText(long length) {
     totalTextLength += length;
     if (totalTextLength > JsonLimits.MAX_TEXT_BYTES) {
-      throw new InvalidJsonException(JsonLimits.TOO_LARGE);
+      throw InvalidJsonException.tooLarge();
     }
   }
 
