@@ -42,7 +42,7 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private static final Duration POLL = Duration.ofMillis(20);
 
-  /** After a pause of this length, the replica is not read, and lets another voter lead. */
+  /** After a pause of this length, the replica is not read. */
   private static final Duration LONG_PAUSE = Duration.ofSeconds(5);
 
   /** The range of the delay after a snapshot was read in vain. */
@@ -72,7 +72,6 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private boolean polling;
   private boolean reportedLack;
-  private long stepDownNanos;
   private long loadNanos = System.nanoTime();
   private long loadDelayNanos = MIN_LOAD_DELAY.toNanos();
 
@@ -124,7 +123,6 @@ final class ApplyGate implements ReplayTurns.Member {
     if (!paused) {
       pausedNanos = System.nanoTime();
       paused = true;
-      stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
     }
     if (!polling) {
       polling = true;
@@ -145,19 +143,7 @@ final class ApplyGate implements ReplayTurns.Member {
       replica.resumed();
       return;
     }
-    if (!replica.isLeader()) {
-      stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
-    } else if (System.nanoTime() - stepDownNanos >= 0) {
-      stepDown();
-    }
     pause();
-  }
-
-  private void stepDown() {
-    stepDownNanos = System.nanoTime() + LONG_PAUSE.toNanos();
-    if (replica.voters().current().size() > 1) {
-      replica.stepDown("the replica waits for memory");
-    }
   }
 
   private boolean applyHeld() {
@@ -271,7 +257,6 @@ final class ApplyGate implements ReplayTurns.Member {
 
   private void writeSnapshot() {
     pause();
-    stepDown();
     var unused =
         replica
             .snapshots()

@@ -9,7 +9,7 @@ import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 
 /**
- * Gives up the leaderships of a faulty node, and keeps it from regaining them.
+ * Gives up the leaderships of a node that cannot serve, and keeps it from regaining them.
  *
  * <p>Nothing here writes to the disk, logs, or waits for a lock that is held during disk I/O. The
  * successor raises the term, and the other voters elect it without this node. Thread-safe.
@@ -18,9 +18,23 @@ public final class LeaderYield {
   /** After this many election timeouts without a leader, no other voter is likely to win. */
   private static final int ABSTENTION_TIMEOUTS = 4;
 
+  /**
+   * A replica that is merely worse than another skips this many campaigns, and no more, because it
+   * may have the longest log. {@link ElectionOnDisconnect} gives it one more turn than that.
+   */
+  private static final int SKIPPED_CAMPAIGNS = 2;
+
+  /** The progress that other nodes have reported. Never blocks. */
+  @FunctionalInterface
+  public interface AppliedIndexes {
+    /** Returns -1 if the node is disconnected or has reported nothing. */
+    long of(NodeId node, GroupId group);
+  }
+
   private final RaftHost host;
   private final long abstentionMillis;
   private volatile boolean abstaining;
+  private volatile AppliedIndexes appliedIndexes = (node, group) -> -1;
 
   LeaderYield(RaftHost host, RaftSettings settings) {
     this.host = host;
@@ -47,8 +61,28 @@ public final class LeaderYield {
     abstaining = enabled;
   }
 
+  public void setAppliedIndexes(AppliedIndexes indexes) {
+    appliedIndexes = indexes;
+  }
+
+  long appliedIndex(NodeId node, GroupId group) {
+    return appliedIndexes.of(node, group);
+  }
+
+  /** Called once per campaign. Invariant: while a group has no leader, every abstention ends. */
   boolean abstains(Replica replica, long leaderlessMillis) {
-    return (abstaining || replica.isPaused()) && leaderlessMillis < abstentionMillis;
+    if (abstaining) {
+      return leaderlessMillis < abstentionMillis;
+    }
+    return (replica.isPaused() || isBehindAnotherVoter(replica))
+        && replica.skipCampaign() <= SKIPPED_CAMPAIGNS;
+  }
+
+  private boolean isBehindAnotherVoter(Replica replica) {
+    long own = replica.lastApplied().index();
+    return replica.backlog().exists()
+        && replica.voters().current().stream()
+            .anyMatch(voter -> appliedIndex(voter, replica.group()) > own);
   }
 
   /**

@@ -30,6 +30,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.LongSupplier;
 import java.util.function.Predicate;
@@ -106,6 +107,8 @@ final class Replica implements ShardLog {
   private final @Nullable ApplyGate gate;
 
   private final BootstrappingMembers newMembers = new BootstrappingMembers();
+  private final Backlog backlog = new Backlog();
+  private final AtomicInteger skippedCampaigns = new AtomicInteger();
   private final DeferredFollowers deferredFollowers;
   private final ReplicaScheduler scheduler;
   private final int entryBytesMax;
@@ -629,11 +632,23 @@ final class Replica implements ShardLog {
   void onLeaderChanged(RaftPeerId leader, long term) {
     LeaderHint newLeader = new LeaderHint(term, new NodeId(leader.toString()));
     hint.set(newLeader);
+    skippedCampaigns.set(0);
     if (newLeader.node().equals(self)) {
       counters.elections.increment();
       hooks().elected(term);
     }
     post(this::reportLeader);
+  }
+
+  Backlog backlog() {
+    return backlog;
+  }
+
+  /**
+   * Counts a campaign that it would rather skip, and returns their number since the last leader.
+   */
+  int skipCampaign() {
+    return skippedCampaigns.incrementAndGet();
   }
 
   /** Called once this replica leads and has applied an entry of its own term. */

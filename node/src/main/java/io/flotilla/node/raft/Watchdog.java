@@ -47,6 +47,7 @@ import org.slf4j.LoggerFactory;
  *       writes; why Ratis missed the commit is not known. If Ratis does not step down either, the
  *       thread responsible for both has died, and the node halts, because its heartbeats keep the
  *       others from electing a leader.
+ *   <li><b>Backlogs</b> keep a replica from campaigning, and {@link UnreadyLeaders} from leading.
  *   <li><b>New members.</b> Ratis checks them only when idle; the watchdog also does so under load
  *       ({@link BootstrappingMembers}). A leader that no longer replicates to a member, which only
  *       a failed change can cause, steps down; the next one replicates to all.
@@ -97,6 +98,8 @@ final class Watchdog implements AutoCloseable {
   private final Map<Replica, CloseTimer> closeTimers = new ConcurrentHashMap<>();
   private final Map<Replica, Long> pausedSince = new ConcurrentHashMap<>();
 
+  private final UnreadyLeaders unreadyLeaders;
+
   private volatile Activity activity = new Activity();
 
   // Accessed on the checking thread only, once that has started.
@@ -105,6 +108,7 @@ final class Watchdog implements AutoCloseable {
 
   Watchdog(RaftHost host, RaftSettings settings) {
     this.host = host;
+    this.unreadyLeaders = new UnreadyLeaders(host);
     this.silenceMillisMax = settings.electionTimeoutMax().toMillis();
     this.stallMillisMax = Math.max(STALL_MILLIS_MIN, 2 * silenceMillisMax);
     this.checkExecutor = thread("flotilla-raft-watchdog-" + host.self().brief());
@@ -174,7 +178,12 @@ final class Watchdog implements AutoCloseable {
         }
         checkMembers(replica);
         checkCommit(replica, late);
+        replica
+            .backlog()
+            .update(
+                replica.lastApplied().index(), replica.announcedCommitIndex(), System.nanoTime());
       }
+      unreadyLeaders.check(System.nanoTime());
       for (Map<Replica, ?> known :
           List.of(
               isolatedTicks,

@@ -562,6 +562,7 @@ public final class RunningNode implements AutoCloseable {
     users.follow(metadata.state(), clientServer.sessionContext().clients());
     raft.transferTargets()
         .setNodeCheck((group, target) -> health.transferObstacle(newMember, group, target));
+    raft.leaderYield().setAppliedIndexes(shards.progress()::applied);
     state.markJoined(newMember);
     meters.groups(newMember);
     views.subscribe(view -> meters.shards(newMember));

@@ -156,6 +156,7 @@ final class ApplyGateTest {
       assertThat(cluster.log(node, led).lastApplied().index()).isNegative();
       assertThatThrownBy(() -> cluster.host(node).takeSnapshot(led).join())
           .hasMessageContaining("waits for memory");
+      cluster.shareAppliedIndexes();
       await("its step-down").until(() -> !cluster.log(node, led).isLeader());
       heapOf(cluster, node).sizeBytes = 1 << 30;
       ledEntries.addAll(write(cluster, led, 5));

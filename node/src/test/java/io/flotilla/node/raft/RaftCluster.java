@@ -438,6 +438,17 @@ public final class RaftCluster implements AutoCloseable {
         });
   }
 
+  /** Lets the running nodes see each other's progress, as real nodes do through their reports. */
+  void shareAppliedIndexes() {
+    LeaderYield.AppliedIndexes indexes =
+        (node, group) -> {
+          RaftHost host = hosts.get(node);
+          ShardLog log = host == null ? null : host.log(group);
+          return log == null ? -1 : log.lastApplied().index();
+        };
+    hosts.values().forEach(host -> host.leaderYield().setAppliedIndexes(indexes));
+  }
+
   /** The running nodes other than this one. */
   public List<NodeId> others(NodeId not) {
     return peers.keySet().stream().filter(n -> !n.equals(not) && hosts.containsKey(n)).toList();

@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  *       and leadership is not transferred to it.
  *   <li>A replica that serves reads requests <i>eager commits</i>: its leader notifies it of each
  *       commit immediately. If no client reads from replicas, this message per entry is saved.
+ *   <li>A replica with a backlog leaves leadership to one that has applied more.
  *   <li>WAIT requests reports and counts the replicas that have applied the entry.
  *   <li>A follower that has caught up, and is neither read nor waited for, applies in batches.
  * </ul>
@@ -178,6 +179,7 @@ public final class ReplicaProgress {
     private long readNanos = nanoTime.getAsLong() - RECENT_READ_NANOS;
     private long awaitedNanos = nanoTime.getAsLong() - RECENT_WAIT_NANOS;
     private @Nullable LeaderHint knownLeader;
+    private long appliedTerm = -1;
 
     private Local(ShardLog log) {
       this.log = log;
@@ -284,6 +286,10 @@ public final class ReplicaProgress {
       LeaderHint leader = log.leader();
       boolean newLeader = leader != null && !leader.equals(knownLeader);
       knownLeader = leader;
+      long term = log.lastApplied().term();
+      // A new leader with a backlog waits for this report.
+      boolean reachedLeader = term != appliedTerm && term == log.currentTerm();
+      appliedTerm = term;
       if (log.isShortOfMemory()) {
         boolean hadCaughtUp = caughtUp;
         caughtUp = false;
@@ -291,7 +297,7 @@ public final class ReplicaProgress {
         return hadCaughtUp;
       }
       if (caughtUp) {
-        return newLeader;
+        return newLeader || reachedLeader;
       }
       if (catchUpIndex == UNKNOWN && leader != null && !leader.node().equals(log.self())) {
         if (!neverReports(leader.node())) {
@@ -301,7 +307,7 @@ public final class ReplicaProgress {
         }
       }
       caughtUp = leads() || log.lastApplied().index() >= catchUpIndex;
-      return caughtUp;
+      return caughtUp || reachedLeader;
     }
   }
 }
