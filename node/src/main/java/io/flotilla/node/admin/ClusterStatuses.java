@@ -190,6 +190,11 @@ final class ClusterStatuses {
                 .toList())
         .addAllWarnings(LayoutWarnings.of(state))
         .addAllWarnings(CopyWarnings.of(responses.values()))
+        .addAllWarnings(
+            responses.values().stream()
+                .flatMap(r -> r.getPassedOverList().stream())
+                .sorted()
+                .toList())
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
         .addAllWarnings(ArchiveWarnings.of(responses.values()))
         .addAllWarnings(IndexStatuses.warnings(responses.values()))

@@ -2,6 +2,7 @@ package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.FaultReport.Port;
+import io.flotilla.node.timing.Backoff;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -15,7 +16,8 @@ import java.util.Set;
 import java.util.function.Predicate;
 
 /**
- * Decides whether this node's disk or links make it unfit to lead (decision 0032).
+ * Decides whether this node's disk, links or scheduling delay make it unfit to lead and to hold
+ * leases (decision 0032). After any of these has ended, it stays unfit for a {@link Backoff}.
  *
  * <p>Every verdict is relative: a node is unfit only if, in one of its groups, other voters that do
  * not share the fault form a quorum. A fault that most nodes have therefore moves no leader.
@@ -56,6 +58,18 @@ public final class FaultDetector {
   /** How long a disk must work before the node is fit again; this limits flapping. */
   static final int DISK_RECOVERY_TICKS = 50;
 
+  /** A node is delayed if it cannot run for this share of the time, or pauses for long. */
+  private static final int DELAYED_PERCENT = 40;
+
+  /** It must also be delayed this many times as much as its peers. */
+  private static final int DELAYED_FACTOR = 4;
+
+  /** After a pause of the whole host, the peers' reports arrive within this time. */
+  private static final int DELAY_CONFIRMATION_TICKS = 5;
+
+  /** A node that has just started is not blamed for compiling its classes, or for late links. */
+  private static final int WARM_UP_TICKS = 100;
+
   /**
    * The input of a tick.
    *
@@ -67,6 +81,7 @@ public final class FaultDetector {
   public record Observation(
       Map<?, Long> pendingWrites,
       DiskProbe.Latency latency,
+      SchedulingDelay.Level delay,
       Map<NodeId, Port> unreachable,
       Map<NodeId, FaultReport> peers,
       Map<GroupId, Set<NodeId>> groups) {}
@@ -75,8 +90,8 @@ public final class FaultDetector {
    * The result of a tick.
    *
    * @param report for the other nodes
-   * @param cause the fault to show to operators, which includes a shared stall; FIT if none
-   * @param description that fault as a predicate whose subject is the node; empty if none
+   * @param cause the state to show to operators, which includes a shared stall; FIT if none
+   * @param description that state as a predicate whose subject is the node; empty if none
    * @param successors the groups that this node must yield, with the voters that can take over
    */
   public record Verdict(
@@ -86,7 +101,7 @@ public final class FaultDetector {
       Map<GroupId, List<NodeId>> successors) {
     public static final Verdict HEALTHY =
         new Verdict(
-            new FaultReport(LeaderFitness.FIT, false, 0, Map.of()),
+            new FaultReport(LeaderFitness.FIT, false, 0, 0, Map.of()),
             LeaderFitness.FIT,
             "",
             Map.of());
@@ -108,6 +123,9 @@ public final class FaultDetector {
   private final Map<LeaderFitness, Long> suspectTicks = new EnumMap<>(LeaderFitness.class);
   private LeaderFitness lastDiskFault = LeaderFitness.FIT;
   private int recoveryTicks;
+  private final Backoff backoff = Backoff.ofLeadership();
+  private String lastFailure = "";
+  private long tickCount;
 
   /**
    * @param electionTimeoutMax if this is long, a stall begins at twice its value
@@ -118,13 +136,28 @@ public final class FaultDetector {
         Math.max(MIN_STALL.dividedBy(PERIOD), 2 * electionTimeoutMax.dividedBy(PERIOD));
   }
 
+  /** Backs off because a replica has given up a leadership that its backlog kept it from using. */
+  public void recordBacklog() {
+    backoff.fail(tickCount * PERIOD.toNanos());
+    lastFailure = "leads with a backlog";
+  }
+
   /** Judges the node. */
   public Verdict tick(Observation now) {
     long waitTicks = longestWait(now.pendingWrites);
     boolean stalled = waitTicks >= stallTicks;
-    if (waitTicks < WAITING_TICKS && recoveryTicks == 0 && suspectTicks.isEmpty() && isClear(now)) {
+    long nanos = ++tickCount * PERIOD.toNanos();
+    boolean delayed =
+        tickCount > WARM_UP_TICKS && (now.delay.paused() || now.delay.percent() >= DELAYED_PERCENT);
+    boolean recovering = recoveryTicks > 0 || backoff.isActive(nanos);
+    if (waitTicks < WAITING_TICKS
+        && !delayed
+        && !recovering
+        && suspectTicks.isEmpty()
+        && isClear(now)) {
       return new Verdict(
-          new FaultReport(LeaderFitness.FIT, false, now.latency.highMillis(), Map.of()),
+          new FaultReport(
+              LeaderFitness.FIT, false, now.latency.highMillis(), now.delay.percent(), Map.of()),
           LeaderFitness.FIT,
           "",
           Map.of());
@@ -136,6 +169,9 @@ public final class FaultDetector {
         GroupCheck check = new GroupCheck(group, voters, links, now);
         if (stalled) {
           check.stalledDisk(waitTicks).ifPresent(suspicions::add);
+        }
+        if (delayed) {
+          check.delayed().ifPresent(suspicions::add);
         }
         check.slowDisk().ifPresent(suspicions::add);
         check.cutOff().ifPresent(suspicions::add);
@@ -155,6 +191,18 @@ public final class FaultDetector {
         successors.put(each.group, each.successors);
       }
     }
+    if (!confirmed.isEmpty() && tickCount > WARM_UP_TICKS) {
+      backoff.fail(nanos);
+      lastFailure = fitness.description();
+    } else if (fitness == LeaderFitness.FIT && backoff.isActive(nanos)) {
+      fitness = LeaderFitness.RECOVERING;
+      description =
+          "has failed recently, and waits another "
+              + backoff.remainingSeconds(nanos)
+              + " s; the cause was \""
+              + lastFailure
+              + "\"";
+    }
     if (stalled) {
       description =
           "has a stalled disk: a write has been waiting for "
@@ -163,7 +211,11 @@ public final class FaultDetector {
     }
     return new Verdict(
         new FaultReport(
-            fitness, waitTicks >= WAITING_TICKS, now.latency.highMillis(), now.unreachable),
+            fitness,
+            waitTicks >= WAITING_TICKS,
+            now.latency.highMillis(),
+            now.delay.percent(),
+            now.unreachable),
         stalled ? LeaderFitness.STALLED_DISK : fitness,
         description,
         successors);
@@ -206,6 +258,7 @@ public final class FaultDetector {
   private static int confirmationTicks(LeaderFitness fault) {
     return switch (fault) {
       case STALLED_DISK -> STALL_CONFIRMATION_TICKS;
+      case DELAYED -> DELAY_CONFIRMATION_TICKS;
       case BROKEN_LINK -> LINK_CONFIRMATION_TICKS;
       default -> CONFIRMATION_TICKS;
     };
@@ -245,6 +298,30 @@ public final class FaultDetector {
       List<NodeId> healthy = withFsyncsWithin(now.latency.lowMillis() / SLOW_FACTOR);
       return diskFault(
           LeaderFitness.SLOW_DISK, describeLatency(now), withQuorum(healthy, Port.ADMIN));
+    }
+
+    /**
+     * Only fit peers count, so a load that delays whichever node leads moves leadership no more
+     * than once per backoff. It names no successors: the node still serves, and can wait for a good
+     * one.
+     */
+    Optional<Suspicion> delayed() {
+      int percent = now.delay.percent();
+      List<NodeId> prompt =
+          peers(peer ->
+              peer.fitness() == LeaderFitness.FIT
+                  && DELAYED_FACTOR * peer.delayPercent() <= percent);
+      if (withQuorum(prompt, Port.ADMIN).isEmpty()) {
+        return Optional.empty();
+      }
+      String description =
+          LeaderFitness.DELAYED.description()
+              + ": it could not run for "
+              + percent
+              + "% of the last seconds, at least "
+              + DELAYED_FACTOR
+              + " times as long as its peers";
+      return Optional.of(new Suspicion(group, LeaderFitness.DELAYED, description, List.of()));
     }
 
     private Optional<Suspicion> diskFault(

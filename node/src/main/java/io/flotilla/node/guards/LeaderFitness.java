@@ -8,7 +8,10 @@ import java.util.Arrays;
  */
 public enum LeaderFitness {
   FIT(0, "is fit to lead"),
+  RECOVERING(10, "has failed recently"),
   LOW_ON_MEMORY(1, "is low on memory"),
+  DELAYED(11, "pauses or is short of CPU"),
+  UNRESOLVED(12, "is waiting for DNS caches to learn its address"),
   BROKEN_LINK(9, "has a broken link to another node"),
   SLOW_DISK(6, "has a slow disk"),
   LOW_ON_DISK(2, "is low on disk space"),
@@ -41,7 +44,7 @@ public enum LeaderFitness {
     return description;
   }
 
-  /** Whether this is a verdict of the {@link FaultDetector}. */
+  /** Whether a disk or the network needs repair, so that the cluster counts as degraded. */
   public boolean isFault() {
     return this == BROKEN_LINK || this == SLOW_DISK || this == CUT_OFF || this == STALLED_DISK;
   }

@@ -14,7 +14,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.Predicate;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -72,18 +72,23 @@ public final class MetadataLeaderTasks {
   /**
    * Creates the tasks.
    *
-   * @param mayLead whether a node currently responds and is fit to lead
+   * @param conditions each node's current condition
    * @param plan the bootstrap plan; present only on initial members
    */
   public MetadataLeaderTasks(
       MetadataGroup group,
       LeaderHints hints,
-      Predicate<NodeId> mayLead,
+      Function<NodeId, NodeCondition> conditions,
       @Nullable FormationPlan plan) {
     this.group = group;
     this.hints = hints;
-    this.eligibility = new LeaderEligibility(mayLead);
+    this.eligibility = new LeaderEligibility(conditions);
     this.plan = plan;
+  }
+
+  /** Describes the nodes that wait to be preferred leaders again. Thread-safe. */
+  public List<String> passedOver() {
+    return eligibility.passedOver();
   }
 
   /** Inspects the state and proposes the most urgent change. The time is monotonic. */

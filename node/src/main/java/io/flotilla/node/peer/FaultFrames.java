@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
  * Exchanges {@link FaultReport}s over whichever connection between two nodes still works.
  *
  * <pre>
- *   FAULTS := flags:u8 fitness:u8 fsyncMillis:u32 count:u16 (node:20 port:u8)*
+ *   FAULTS := flags:u8 fitness:u8 fsyncMillis:u32 count:u16 (node:20 port:u8)* [delayPercent:u8]
  * </pre>
  *
  * <p>A report goes to the peer port, or to the Raft port of a node whose peer port is unreachable.
@@ -35,6 +35,7 @@ public final class FaultFrames {
   private static final int RESPONSE = 2;
   private static final int HEADER_BYTES = 8;
   private static final int NODE_BYTES = 20;
+  private static final int UNKNOWN_DELAY_PERCENT = 100;
 
   /** Indexed by wire value. */
   private static final List<FaultReport.Port> PORTS =
@@ -118,7 +119,7 @@ public final class FaultFrames {
 
   static byte[] encode(FaultReport report, int flags) {
     int count = report.unreachable().size();
-    ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + count * (NODE_BYTES + 1));
+    ByteBuffer out = ByteBuffer.allocate(HEADER_BYTES + count * (NODE_BYTES + 1) + 1);
     out.put((byte) (flags | (report.diskWaiting() ? DISK_WAITING : 0)))
         .put((byte) report.fitness().number())
         .putInt(report.fsyncMillis())
@@ -127,7 +128,7 @@ public final class FaultFrames {
         .unreachable()
         .forEach((node, port) ->
             out.put(HexFormat.of().parseHex(node.hex())).put((byte) PORTS.indexOf(port)));
-    return out.array();
+    return out.put((byte) report.delayPercent()).array();
   }
 
   static FaultReport decode(ByteBuffer in) {
@@ -143,7 +144,8 @@ public final class FaultFrames {
           unreachable.put(new NodeId(HexFormat.of().formatHex(node)), PORTS.get(port));
         }
       }
-      return new FaultReport(fitness, diskWaiting, fsyncMillis, unreachable);
+      int delayPercent = in.hasRemaining() ? Byte.toUnsignedInt(in.get()) : UNKNOWN_DELAY_PERCENT;
+      return new FaultReport(fitness, diskWaiting, fsyncMillis, delayPercent, unreachable);
     } catch (BufferUnderflowException e) {
       throw new MalformedFrameException("truncated FAULTS frame");
     }

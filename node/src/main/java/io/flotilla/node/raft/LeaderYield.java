@@ -34,6 +34,7 @@ public final class LeaderYield {
   private final RaftHost host;
   private final long abstentionMillis;
   private volatile boolean abstaining;
+  private volatile boolean reluctant;
   private volatile AppliedIndexes appliedIndexes = (node, group) -> -1;
 
   LeaderYield(RaftHost host, RaftSettings settings) {
@@ -61,6 +62,11 @@ public final class LeaderYield {
     abstaining = enabled;
   }
 
+  /** Sets whether this node, which could lead, lets the others campaign first. */
+  public void setReluctant(boolean enabled) {
+    reluctant = enabled;
+  }
+
   public void setAppliedIndexes(AppliedIndexes indexes) {
     appliedIndexes = indexes;
   }
@@ -74,7 +80,7 @@ public final class LeaderYield {
     if (abstaining) {
       return leaderlessMillis < abstentionMillis;
     }
-    return (replica.isPaused() || isBehindAnotherVoter(replica))
+    return (reluctant || replica.isPaused() || isBehindAnotherVoter(replica))
         && replica.skipCampaign() <= SKIPPED_CAMPAIGNS;
   }
 

@@ -46,6 +46,9 @@ public final class RaftCounters {
   /** Times that the watchdog made a leader step down. */
   public final LongAdder watchdogStepDowns = new LongAdder();
 
+  /** Leaderships that a replica has yielded because it had a backlog or waited for memory. */
+  public final LongAdder backlogYields = new LongAdder();
+
   /** Log fsync latencies. */
   public final DurationHistogram fsyncs = new DurationHistogram();
 

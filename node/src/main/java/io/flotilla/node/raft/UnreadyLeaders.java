@@ -74,6 +74,7 @@ final class UnreadyLeaders {
         replica.lastApplied().index(),
         replica.committedIndex(),
         successor.brief());
+    host.counters().backlogYields.increment();
     var unused =
         host.leaderYield()
             .yieldTo(replica.group(), successor)

@@ -252,7 +252,9 @@ public final class MasterMonitor {
     if (!report.fitness().isBetterThan(LeaderFitness.DRAINED)) {
       return Suitability.DRAINED;
     }
-    return report.unhealthy().isEmpty() ? Suitability.HEALTHY : Suitability.UNHEALTHY;
+    return report.unhealthy().isEmpty() && report.fitness() != LeaderFitness.UNRESOLVED
+        ? Suitability.HEALTHY
+        : Suitability.UNHEALTHY;
   }
 
   private void propose(SentinelView view, Node successor, String cause) {

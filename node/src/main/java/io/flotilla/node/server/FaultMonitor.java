@@ -11,6 +11,7 @@ import io.flotilla.node.guards.FaultDetector;
 import io.flotilla.node.guards.FaultReport;
 import io.flotilla.node.guards.HealthReport;
 import io.flotilla.node.guards.LeaderFitness;
+import io.flotilla.node.guards.SchedulingDelay;
 import io.flotilla.node.guards.YieldBackoff;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.peer.FaultFrames;
@@ -57,7 +58,9 @@ final class FaultMonitor implements AutoCloseable {
       new EnumMap<>(FaultReport.Port.class);
 
   // Accessed on the ticker's thread only.
+  private final SchedulingDelay delay;
   private final YieldBackoff backoff = new YieldBackoff();
+  private long backlogYields;
   private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
   private FaultDetector.Verdict logged = FaultDetector.Verdict.HEALTHY;
 
@@ -76,9 +79,9 @@ final class FaultMonitor implements AutoCloseable {
     this.raft = member.raft();
     this.health = health;
     frames = peers.newFaultFrames();
-    detector =
-        new FaultDetector(
-            raft.self(), Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS)));
+    Duration electionTimeoutMax = Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS));
+    detector = new FaultDetector(raft.self(), electionTimeoutMax);
+    delay = new SchedulingDelay(electionTimeoutMax, System.nanoTime());
     disk = DiskProbe.start(directory, raft.self().brief());
     adminPorts =
         new AdminPortProbe(node -> {
@@ -94,16 +97,30 @@ final class FaultMonitor implements AutoCloseable {
               ClientPortProbe.tryEach(
                   peers.probeAddresses(node, at), address -> probes.probe(node, port, address))));
     }
+    checks.every(
+        SchedulingDelay.PERIOD,
+        SchedulingDelay.IDLE_PERIOD,
+        "measuring the scheduling delay",
+        () -> delay.sample(System.nanoTime(), member.shards().activity().isIdle()));
     checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
   }
 
   private void tick() {
+    long yields = raft.counters().backlogYields.sum();
+    if (yields > backlogYields && health.hasBeenReady()) { // Every node replays when it starts.
+      detector.recordBacklog();
+    }
+    backlogYields = yields;
     FaultDetector.Observation observed = observe();
     FaultDetector.Verdict verdict = detector.tick(observed);
     health.setFaults(verdict, observed.peers());
     frames.publish(verdict.report());
     // Both ends of a broken link can still lead, so they must not delay an election.
     raft.leaderYield().setAbstaining(LeaderFitness.BROKEN_LINK.isBetterThan(verdict.fitness()));
+    LeaderFitness own = health.fitness();
+    raft.leaderYield()
+        .setReluctant(own == LeaderFitness.DELAYED || own == LeaderFitness.UNRESOLVED);
+    member.shards().leases().setFit(verdict.fitness() == LeaderFitness.FIT);
     if (!verdict.fitness().isFault()) {
       backoff.reset();
     }
@@ -145,7 +162,8 @@ final class FaultMonitor implements AutoCloseable {
         probe
             .tick(peers.clientAddresses(voters, port))
             .forEach(node -> unreachable.putIfAbsent(node, port)));
-    return new FaultDetector.Observation(writes, disk.latency(), unreachable, reports, groups);
+    return new FaultDetector.Observation(
+        writes, disk.latency(), delay.level(), unreachable, reports, groups);
   }
 
   private void maybeYield(GroupId group, List<NodeId> successors) {
@@ -207,8 +225,13 @@ final class FaultMonitor implements AutoCloseable {
           "{} {}. See docs/troubleshooting.md#a-node-is-unfit-to-lead",
           verdict.fitness().isFault() ? "yielding leaderships because this node" : "this node",
           verdict.description());
+    } else if (verdict.cause() != LeaderFitness.FIT) {
+      log.info(
+          "leaving leaderships and leases to other nodes because this node {}."
+              + " See docs/troubleshooting.md#a-node-is-passed-over",
+          verdict.description());
     } else {
-      log.info("this node's disk and links no longer keep it from leading");
+      log.info("this node's disk, links and scheduling no longer keep it from leading");
     }
   }
 

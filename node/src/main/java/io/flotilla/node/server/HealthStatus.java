@@ -2,6 +2,7 @@ package io.flotilla.node.server;
 
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
+import io.flotilla.node.guards.FaultDetector;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.heap.MemoryPool;
@@ -37,7 +38,9 @@ record HealthStatus(
           .forEach(replica -> replica.getStatusBuilder().setProblem(problem.toString()));
     }
     NodeStatus.Builder node = response.getNodeBuilder().setNotReady(verdict.summary());
-    node.setFault(health.faults().description());
+    FaultDetector.Verdict faults = health.faults();
+    node.setFault(faults.cause().isFault() ? faults.description() : "");
+    response.addAllPassedOver(health.passedOver(node.getName()));
     Set<NodeId> silent = silentVoters(member.raft());
     addDamage(node, member);
     response.addAllRefusedCopies(peers.copyGuard().refusedCopies());

@@ -13,6 +13,7 @@ import io.flotilla.node.metadata.ClusterJoin;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
+import io.flotilla.node.metadata.NodeCondition;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.admin.NodePhase;
@@ -24,6 +25,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -56,6 +58,7 @@ final class NodeHealth {
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
   private volatile BooleanSupplier restoresIndexes = () -> false;
+  private volatile Supplier<List<String>> passedOverNodes = List::of;
   private volatile FaultDetector.Verdict faults = FaultDetector.Verdict.HEALTHY;
   private volatile Map<NodeId, FaultReport> peerFaults = Map.of();
 
@@ -232,6 +235,35 @@ final class NodeHealth {
       return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
     }
     return memory.shouldGiveUpLeadership() ? LeaderFitness.LOW_ON_MEMORY : LeaderFitness.FIT;
+  }
+
+  /** Sets the source of the metadata leader's reasons for passing over nodes. */
+  void setPassedOverNodes(Supplier<List<String>> reasons) {
+    passedOverNodes = reasons;
+  }
+
+  /** Says why nodes get no leadership, unless the status shows that as a problem or a phase. */
+  List<String> passedOver(String ownName) {
+    FaultDetector.Verdict verdict = faults;
+    List<String> reasons = new ArrayList<>(passedOverNodes.get());
+    if (verdict.cause() != LeaderFitness.FIT && !verdict.cause().isFault()) {
+      reasons.add(
+          "node " + ownName + " is passed over as a leader because it " + verdict.description());
+    }
+    return reasons;
+  }
+
+  NodeCondition conditionOf(ClusterMember member, NodeId node) {
+    if (!peers.isAlive(node)) {
+      return NodeCondition.FAILED;
+    }
+    return switch (reportOf(member, node).fitness()) {
+      case FIT -> NodeCondition.FIT;
+      case DRAINED, STOPPING -> NodeCondition.LEAVING;
+      case LOW_ON_MEMORY, LOW_ON_DISK, OUT_OF_DISK -> NodeCondition.FAILED;
+      case RECOVERING, DELAYED, UNRESOLVED, BROKEN_LINK, SLOW_DISK, CUT_OFF, STALLED_DISK ->
+          NodeCondition.UNFIT;
+    };
   }
 
   /** Returns a node's latest report. That of this node lists no unhealthy replicas. */

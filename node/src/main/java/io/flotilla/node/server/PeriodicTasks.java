@@ -4,7 +4,6 @@ import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.guards.HeapTrimmer;
-import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.metadata.CopiedMetadata;
 import io.flotilla.node.metadata.DataDirectory;
@@ -155,9 +154,9 @@ final class PeriodicTasks {
         new MetadataLeaderTasks(
             metadata,
             hints,
-            node ->
-                peers.isAlive(node) && health.reportOf(member, node).fitness() == LeaderFitness.FIT,
+            node -> health.conditionOf(member, node),
             membership.hasPlan() ? membership.getPlan() : null);
+    health.setPassedOverNodes(leaderTasks::passedOver);
     ShardMetadataSync metadataSync = new ShardMetadataSync(metadata);
     tasks.every(
         TICK,

@@ -28,6 +28,7 @@ final class FaultDetectorTest {
     final Map<NodeId, FaultReport.Port> unreachable = new HashMap<>();
     FaultDetector.Verdict verdict = FaultDetector.Verdict.HEALTHY;
     DiskProbe.Latency latency = new DiskProbe.Latency(0, 0);
+    SchedulingDelay.Level delay = SchedulingDelay.Level.NONE;
     int fsyncMillis = 1;
     long flushIndex;
     boolean hung;
@@ -155,7 +156,7 @@ final class FaultDetectorTest {
 
     a.unreachable.clear();
     run(1);
-    assertThat(a.verdict.fitness()).isEqualTo(LeaderFitness.FIT);
+    assertThat(a.verdict.fitness()).isEqualTo(LeaderFitness.RECOVERING);
 
     b.unreachable.put(a.id, port);
     c.unreachable.put(a.id, port);
@@ -264,6 +265,85 @@ final class FaultDetectorTest {
     assertThat(b.verdict.successors().get(GROUP)).contains(c.id);
   }
 
+  @Test
+  void throttledNodeIsUnfitUnlessItsPeersAreDelayedToo() {
+    running.forEach(node -> node.delay = new SchedulingDelay.Level(20, true));
+    a.delay = new SchedulingDelay.Level(70, true);
+    b.delay = SchedulingDelay.Level.NONE;
+    assertNoNodeBecomesUnfit();
+
+    c.delay = new SchedulingDelay.Level(10, false);
+    run(2 * SECOND);
+    assertThat(a.verdict.fitness()).isEqualTo(LeaderFitness.DELAYED);
+    assertThat(a.verdict.description()).contains("could not run for 70%");
+  }
+
+  @Test
+  void moderateDelayIsNoFault() {
+    a.delay = new SchedulingDelay.Level(39, false);
+    assertNoNodeBecomesUnfit();
+  }
+
+  @Test
+  void startingNodeDoesNotBackOffForDelayOrLateLinks() {
+    SimulatedNode restarted = new SimulatedNode("a");
+    running.set(0, restarted);
+    restarted.delay = new SchedulingDelay.Level(90, true);
+    run(15 * SECOND);
+    assertThat(restarted.wasUnfit).isFalse();
+
+    restarted.unreachable.putAll(Map.of(b.id, FaultReport.Port.PEER, c.id, FaultReport.Port.PEER));
+    run(3 * SECOND);
+    assertThat(restarted.verdict.fitness()).isEqualTo(LeaderFitness.CUT_OFF);
+    restarted.unreachable.clear();
+    run(1);
+    assertThat(restarted.verdict.fitness()).isEqualTo(LeaderFitness.FIT);
+  }
+
+  @Test
+  void pausesLinkFailuresAndBacklogsShareOneBackoff() {
+    List<Integer> waits = new ArrayList<>();
+    for (int i = 0; i < 2; i++) {
+      pauseA();
+      waits.add(secondsUntilFit());
+      blockAdminPortOfA();
+      running.forEach(node -> node.unreachable.clear());
+      run(1); // for the reports
+      waits.add(secondsUntilFit());
+    }
+    a.detector.recordBacklog();
+    run(1);
+    waits.add(secondsUntilFit());
+    run(6 * 60 * SECOND);
+    pauseA();
+    waits.add(secondsUntilFit());
+    assertThat(waits).containsExactly(3, 6, 12, 24, 48, 3);
+  }
+
+  /** The load follows the leadership, so no move helps. */
+  @Test
+  void nodeIsNotUnfitWhileThePeersThatItNeedsAreBackingOff() {
+    pauseA();
+    b.delay = new SchedulingDelay.Level(70, false);
+    run(2 * SECOND);
+    assertThat(a.verdict.description()).startsWith("has failed recently, and waits another 1 s");
+    assertThat(b.wasUnfit).isFalse();
+  }
+
+  private void pauseA() {
+    a.delay = new SchedulingDelay.Level(30, true);
+    run(2 * SECOND);
+    a.delay = SchedulingDelay.Level.NONE;
+  }
+
+  private int secondsUntilFit() {
+    int seconds = 0;
+    for (; a.verdict.fitness() != LeaderFitness.FIT; seconds++) {
+      run(SECOND);
+    }
+    return seconds;
+  }
+
   private void blockAdminPortOfA() {
     b.unreachable.put(a.id, FaultReport.Port.ADMIN);
     c.unreachable.put(a.id, FaultReport.Port.ADMIN);
@@ -299,10 +379,11 @@ final class FaultDetectorTest {
                 new FaultDetector.Observation(
                     Map.of(GROUP, node.flushIndex),
                     node.latency,
+                    node.delay,
                     node.unreachable,
                     peers,
                     Map.of(GROUP, Set.of(a.id, b.id, c.id))));
-        node.wasUnfit |= node.verdict.fitness().isFault();
+        node.wasUnfit |= node.verdict.fitness() != LeaderFitness.FIT;
       }
     }
   }

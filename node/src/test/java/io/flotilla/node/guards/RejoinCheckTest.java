@@ -18,7 +18,7 @@ final class RejoinCheckTest {
     return RejoinCheck.awaits(
         VOTER,
         contact,
-        Map.of(WITNESS, new FaultReport(LeaderFitness.FIT, false, 0, unreachableFromWitness)),
+        Map.of(WITNESS, new FaultReport(LeaderFitness.FIT, false, 0, 0, unreachableFromWitness)),
         RejoinCheck.REPORT_WAIT);
   }
 

@@ -23,8 +23,9 @@ import org.junit.jupiter.api.Test;
 /** Preferred leaders stay in zone "a" while it is healthy, and return to it without flapping. */
 final class LeaderZoneTest {
   private final Set<String> down = new HashSet<>();
+  private NodeCondition absence = NodeCondition.FAILED;
   private final LeaderEligibility eligibility =
-      new LeaderEligibility(node -> !down.contains(node.hex()));
+      new LeaderEligibility(node -> down.contains(node.hex()) ? absence : NodeCondition.FIT);
   private final MetadataState.Builder state = MetadataState.newBuilder();
   private long nowNanos;
 
@@ -55,13 +56,50 @@ final class LeaderZoneTest {
   @Test
   void repeatedFailuresDelayTheReturnUntilTheNodeIsStable() {
     form("abc", 4);
-    for (int expected : List.of(10, 20, 40, 80, 160, 160)) {
+    for (int expected : List.of(3, 5, 11, 23, 47, 95, 159, 159)) {
       failZone();
       assertThat(secondsUntilReturn()).isEqualTo(expected);
     }
     advance(600);
     failZone();
-    assertThat(secondsUntilReturn()).isEqualTo(10);
+    assertThat(secondsUntilReturn()).isEqualTo(3);
+  }
+
+  @Test
+  void nodeThatKeepsCrashingBacksOffWithoutALeaderZone() {
+    form("aaa", 3);
+    for (int expected : List.of(3, 5, 11, 23)) {
+      down.add(id(0));
+      advance(expected == 3 ? 4 : 2);
+      assertThat(leaders()).doesNotContain(id(0));
+      assertThat(secondsUntilReturn()).isEqualTo(expected);
+    }
+    down.add(id(0));
+    advance(2);
+    down.clear();
+    advance(1);
+    assertThat(eligibility.passedOver())
+        .containsExactly(
+            "node n0 is passed over as a leader because it has failed repeatedly, and waits another"
+                + " 47 s");
+  }
+
+  @Test
+  void orderlyRestartsAndReconnectionsAreNoFailures() {
+    form("aaa", 3);
+    for (int i = 0; i < 5; i++) {
+      down.add(id(0));
+      absence = NodeCondition.LEAVING;
+      advance(1);
+      absence = NodeCondition.FAILED;
+      advance(5);
+      assertThat(secondsUntilReturn()).isEqualTo(3);
+
+      down.add(id(0));
+      advance(1);
+      assertThat(secondsUntilReturn()).isZero();
+      advance(5);
+    }
   }
 
   @Test
@@ -71,7 +109,7 @@ final class LeaderZoneTest {
     List<String> fallback = leaders();
     for (int i = 0; i < 5; i++) {
       down.clear();
-      advance(9);
+      advance(2);
       assertThat(leaders()).isEqualTo(fallback);
       down.add(id(0));
       advance(1);
@@ -86,7 +124,7 @@ final class LeaderZoneTest {
     eligibility.clear();
     advance(1);
     assertThat(leaders()).isEqualTo(fallback);
-    assertThat(secondsUntilReturn()).isEqualTo(10);
+    assertThat(secondsUntilReturn()).isEqualTo(3);
   }
 
   @Test

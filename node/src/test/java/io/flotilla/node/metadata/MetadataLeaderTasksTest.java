@@ -32,7 +32,11 @@ class MetadataLeaderTasksTest {
   private final MetadataGroup group = log.group(new ClusterViews(), hints);
   private final Set<String> dead = new HashSet<>();
   private final MetadataLeaderTasks leaderTasks =
-      new MetadataLeaderTasks(group, hints, node -> !dead.contains(node.hex()), plan);
+      new MetadataLeaderTasks(
+          group,
+          hints,
+          node -> dead.contains(node.hex()) ? NodeCondition.FAILED : NodeCondition.FIT,
+          plan);
   private long now;
 
   private void tick() {
@@ -94,7 +98,8 @@ class MetadataLeaderTasksTest {
   @Test
   void newClusterGetsInitialSettings() throws Exception {
     FormationPlan newest = plan.toBuilder().addAllSettings(BootstrapPlan.INITIAL_SETTINGS).build();
-    MetadataLeaderTasks first = new MetadataLeaderTasks(group, hints, node -> true, newest);
+    MetadataLeaderTasks first =
+        new MetadataLeaderTasks(group, hints, node -> NodeCondition.FIT, newest);
     first.tick(now += MetadataLeaderTasks.PERIOD.toNanos());
     log.apply(log.proposed.getLast());
     first.tick(now += MetadataLeaderTasks.PERIOD.toNanos());

@@ -17,6 +17,7 @@ final class FaultFramesTest {
           LeaderFitness.CUT_OFF,
           true,
           70_000,
+          60,
           Map.of(
               new NodeId("a".repeat(40)),
               FaultReport.Port.RAFT,
@@ -32,8 +33,14 @@ final class FaultFramesTest {
   }
 
   @Test
+  void nodeOfEarlierVersionDoesNotCountAsPrompt() {
+    assertThat(FaultFrames.decode(ByteBuffer.wrap(frame, 0, frame.length - 1)).delayPercent())
+        .isEqualTo(100);
+  }
+
+  @Test
   void truncatedFrameIsRejected() {
-    for (int length = 0; length < frame.length; length++) {
+    for (int length = 0; length < frame.length - 1; length++) {
       ByteBuffer truncated = ByteBuffer.wrap(frame, 0, length);
       assertThatThrownBy(() -> FaultFrames.decode(truncated))
           .isInstanceOf(MalformedFrameException.class);

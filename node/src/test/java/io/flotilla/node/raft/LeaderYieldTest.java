@@ -70,6 +70,9 @@ final class LeaderYieldTest {
         // No replica is known to be better.
         cluster.host(replaying).leaderYield().setAppliedIndexes((node, any) -> -1);
         assertThat(hook.abstains(0)).isFalse();
+
+        cluster.host(replaying).leaderYield().setReluctant(true);
+        assertThat(List.of(hook.abstains(0), hook.abstains(0))).containsExactly(true, false);
       } finally {
         replayed.complete(null);
       }

@@ -14,6 +14,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.metadata.MetadataGroup.Outcome;
 import io.flotilla.node.metadata.MetadataLeaderTasks;
+import io.flotilla.node.metadata.NodeCondition;
 import io.flotilla.node.metadata.ShardMetadataSync;
 import io.flotilla.node.shard.RaftModel.Member;
 import io.flotilla.node.shard.hooks.Clocks;
@@ -406,7 +407,7 @@ final class SimulatedShard {
               (checkId, index, digest) -> {},
               Membership::getDefaultInstance);
       metadataMember.driven = new Metadata();
-      this.driver = new MetadataLeaderTasks(metadata, hints, node -> true, world.plan);
+      this.driver = new MetadataLeaderTasks(metadata, hints, node -> NodeCondition.FIT, world.plan);
       this.metadataSync = new ShardMetadataSync(metadata);
       this.home = new ManualLoop(() -> world.nanos);
       this.second = new ManualLoop(() -> world.nanos);

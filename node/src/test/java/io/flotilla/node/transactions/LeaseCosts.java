@@ -86,6 +86,10 @@ final class LeaseCosts {
         .allMatch(nanos -> nanos <= millis(70));
     events.runFor(millis(200));
     assertThat(readsLocally(follower)).as(LOCAL_READS + " after the holder resumed").isTrue();
+
+    follower.shards.leases().setFit(false);
+    events.runFor(millis(60));
+    assertThat(readsLocally(follower)).as(LOCAL_READS + " at an unfit node").isFalse();
   }
 
   /** It is refused for 50 ms, then for 500 ms, and then for five seconds. */

@@ -1,6 +1,7 @@
 package io.flotilla.node.shard.lease;
 
-import java.util.concurrent.TimeUnit;
+import io.flotilla.node.timing.Backoff;
+import java.time.Duration;
 
 /**
  * A leader's record of one follower's leases. Commits wait for the follower until the last lease
@@ -13,19 +14,18 @@ import java.util.concurrent.TimeUnit;
  */
 final class Hold {
   private static final long MAX_LAG_NANOS = Lease.RENEWAL_NANOS;
-  private static final long MAX_REFUSAL_NANOS = TimeUnit.SECONDS.toNanos(5);
+  private static final Duration MAX_REFUSAL = Duration.ofSeconds(5);
   private static final int REFUSAL_GROWTH = 10;
 
-  /** A lag is rare if this many timely commits have preceded it. */
-  private static final int TIMELY_COMMITS = 20;
+  /** A lag is rare if the follower has kept up for this long before it. */
+  private static final Duration FORGIVEN_AFTER = Duration.ofSeconds(1);
 
   private static final long NONE = -1;
 
+  private final Backoff refusal =
+      new Backoff(Duration.ofNanos(Lease.WAIT_NANOS), REFUSAL_GROWTH, MAX_REFUSAL, FORGIVEN_AFTER);
   private long endNanos;
   private long requestedNanos;
-  private long refusedUntilNanos;
-  private long refusalNanos = Lease.WAIT_NANOS;
-  private int timelyCommits = TIMELY_COMMITS;
 
   /**
    * What it must have before a new hold begins: the commits at its last request, and any that it
@@ -43,7 +43,6 @@ final class Hold {
 
   Hold(long nowNanos, long committedIndex) {
     endNanos = nowNanos;
-    refusedUntilNanos = nowNanos;
     requiredIndex = committedIndex;
   }
 
@@ -57,7 +56,7 @@ final class Hold {
   }
 
   boolean isUnused(long nowNanos) {
-    return nowNanos - requestedNanos > 2 * MAX_REFUSAL_NANOS;
+    return nowNanos - requestedNanos > 2 * MAX_REFUSAL.toNanos();
   }
 
   /** Begins or extends the hold unless the follower lags, and returns whether it has. */
@@ -66,7 +65,7 @@ final class Hold {
     boolean keepsUp = remainingNanos(nowNanos) > 0 || matchIndex >= requiredIndex;
     requiredIndex = Math.max(requiredIndex, committedIndex);
     requestedNanos = nowNanos;
-    if (!keepsUp || nowNanos - refusedUntilNanos < 0) {
+    if (!keepsUp || refusal.isActive(nowNanos)) {
       return false;
     }
     endNanos = nowNanos + Lease.WAIT_NANOS;
@@ -77,11 +76,8 @@ final class Hold {
   void recordProgress(long nowNanos, long matchIndex, long quorumIndex) {
     matchedIndex = Math.max(matchedIndex, matchIndex);
     checkLag(nowNanos);
-    if (nowNanos - refusedUntilNanos < 0 || matchIndex < awaitedIndex) {
+    if (refusal.isActive(nowNanos) || matchIndex < awaitedIndex) {
       return;
-    }
-    if (awaitedIndex != NONE || matchIndex >= quorumIndex) {
-      timelyCommits = Math.min(timelyCommits + 1, TIMELY_COMMITS);
     }
     awaitedIndex = matchIndex < quorumIndex ? quorumIndex : NONE;
     awaitedNanos = nowNanos;
@@ -89,12 +85,7 @@ final class Hold {
 
   private void checkLag(long nowNanos) {
     if (awaitedIndex != NONE && nowNanos - awaitedNanos > MAX_LAG_NANOS) {
-      refusalNanos =
-          timelyCommits == TIMELY_COMMITS
-              ? Lease.WAIT_NANOS
-              : Math.min(REFUSAL_GROWTH * refusalNanos, MAX_REFUSAL_NANOS);
-      refusedUntilNanos = nowNanos + refusalNanos;
-      timelyCommits = 0;
+      refusal.fail(nowNanos);
       requiredIndex = Math.max(requiredIndex, awaitedIndex);
       awaitedIndex = NONE;
     }

@@ -32,6 +32,7 @@ public final class NodeLeases {
   private final LongAdder localReads = new LongAdder();
   private final Map<Fallback, LongAdder> fallbacks = new ConcurrentHashMap<>();
   private volatile @Nullable Transport transport;
+  private volatile boolean fit = true;
 
   /** Confined to the home loop. */
   private boolean renewing;
@@ -44,6 +45,11 @@ public final class NodeLeases {
 
   public void connect(Transport value) {
     transport = value;
+  }
+
+  /** An unfit node requests no leases as a follower, because commits would wait for it. */
+  public void setFit(boolean value) {
+    fit = value;
   }
 
   public void add(GroupId group, ShardLeases leases) {
@@ -75,7 +81,7 @@ public final class NodeLeases {
 
   void request(NodeId leader, GroupId group, Lease lease) {
     Transport peers = transport;
-    if (peers != null) {
+    if (peers != null && fit) {
       peers.request(leader, new LeaseRequest(incarnation, group, lease));
     }
   }
