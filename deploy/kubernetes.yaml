@@ -115,6 +115,7 @@ spec:
             # - { name: FLOTILLA_SET_LISTEN_PLAIN, value: "0.0.0.0:6380" }
             # - { name: FLOTILLA_SET_LISTEN_SENTINEL, value: "0.0.0.0:26380" }
             # - { name: FLOTILLA_SET_SENTINEL_PASSWORD_FILE, value: /etc/flotilla/secrets/password }
+            - { name: FLOTILLA_DNS_TTL_SECONDS, value: "30" }
           ports:
             - { name: client, containerPort: 6379 }
             - { name: plain, containerPort: 6380 }

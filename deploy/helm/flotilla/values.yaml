@@ -40,6 +40,9 @@ maxmemoryPolicy: ""
 # Gives cluster clients the pods' IPv4 addresses instead of their names, which DNS caches resolve to a deleted pod for a while.
 advertisePodIP: false
 
+# How long those caches keep a name, including the clients' own. A new pod becomes ready, and leads, only after this time.
+dnsTtlSeconds: 30
+
 auth:
   # An existing Secret with the keys `token` and `password`, and `second-token` during a rotation. Default: the name of the StatefulSet.
   secretName: ""

@@ -39,6 +39,10 @@
 - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
 - { name: FLOTILLA_SET_ADVERTISE_CLIENT, value: "$(POD_IP):6379" }
 {{- end }}
+{{- if or (not .Values.advertisePodIP) .Values.sentinel.enabled }}
+{{- /* With --reuse-values, an older release lacks this value. */}}
+- { name: FLOTILLA_DNS_TTL_SECONDS, value: {{ hasKey .Values "dnsTtlSeconds" | ternary .Values.dnsTtlSeconds 30 | int | quote }} }
+{{- end }}
 {{- if $tls.enabled }}
 - { name: FLOTILLA_SET_TLS_CERTIFICATE_FILE, value: /etc/flotilla/tls/tls.crt }
 - { name: FLOTILLA_SET_TLS_KEY_FILE, value: /etc/flotilla/tls/tls.key }

@@ -172,6 +172,19 @@ public final class ConfigKeys {
   public static final ConfigKey<List<HostPort>> ADVERTISE_HTTP =
       key(advertised("http", "operators"));
 
+  public static final ConfigKey<Integer> ADVERTISE_DNS_TTL_SECONDS =
+      key(
+          ConfigKey.integer(
+              "advertise.dns-ttl-seconds",
+              0,
+              0,
+              3_600,
+              "How long DNS caches keep the host name in advertise.client, if the node gets a new IP"
+                  + " address when it starts. In a serving cluster, it is not ready and leaves"
+                  + " leadership to others for this long, and until the name resolves to it.",
+              "Clients cannot reach a leader whose name still resolves to its old address. The wait"
+                  + " ends after three times this value in any case."));
+
   public static final ConfigKey<List<String>> CONSOLE_HOSTS =
       key(
           ConfigKey.list(

@@ -54,6 +54,7 @@ final class NodeHealth {
   private final FirstReadiness firstReadiness;
   private final DiskGuard disk;
   private final NodeMemory memory;
+  private final AdvertisedName name;
   private final BooleanSupplier plainPortClosed;
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
@@ -71,6 +72,7 @@ final class NodeHealth {
       PeerLinks peers,
       DiskGuard disk,
       NodeMemory memory,
+      AdvertisedName name,
       BooleanSupplier plainPortClosed) {
     this.state = state;
     this.replicas = replicas;
@@ -81,6 +83,7 @@ final class NodeHealth {
     this.firstReadiness = new FirstReadiness(peers);
     this.disk = disk;
     this.memory = memory;
+    this.name = name;
     this.plainPortClosed = plainPortClosed;
   }
 
@@ -157,9 +160,20 @@ final class NodeHealth {
         && peers.hasPeerThatWasReadyFirst()) {
       summary = ProtocolMessage.RESTORING_INDEXES.text();
     }
+    if (summary.isEmpty() && isUnresolved()) {
+      summary = LeaderFitness.UNRESOLVED.description();
+    }
     return new Verdict(
         problems,
         summary.isEmpty() ? firstReadiness.check(member, problems, peerFaults, now) : summary);
+  }
+
+  /**
+   * Whether clients could reach other nodes but not this one. It is not ready either, or the next
+   * nodes could be stopped until only such nodes remain.
+   */
+  private boolean isUnresolved() {
+    return name.isPending() && !hasBeenReady() && peers.hasPeerThatWasReadyFirst();
   }
 
   /** See {@link HealthReport#restoresIndexes}. */
@@ -233,6 +247,9 @@ final class NodeHealth {
     }
     if (disk.isLow()) {
       return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
+    }
+    if (isUnresolved()) {
+      return LeaderFitness.UNRESOLVED;
     }
     return memory.shouldGiveUpLeadership() ? LeaderFitness.LOW_ON_MEMORY : LeaderFitness.FIT;
   }

@@ -74,6 +74,7 @@ import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.timing.Activity;
+import io.flotilla.node.timing.BlockingTask;
 import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
@@ -88,6 +89,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import java.io.IOException;
 import java.net.BindException;
+import java.net.InetAddress;
 import java.net.SocketException;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -164,6 +166,7 @@ public final class RunningNode implements AutoCloseable {
   private final ClusterSecret secret;
   private final LocalAclUsers users;
   private final DiskGuard disk;
+  private final AdvertisedName advertisedName;
   private final NodeHealth health;
   private final LeadershipEvacuation evacuation;
   private final NodeMemory memory;
@@ -296,6 +299,12 @@ public final class RunningNode implements AutoCloseable {
       peers =
           new PeerLinks(
               config, directory, views, shutdown, dialer, self, nodeClient, copyGuard, hosts);
+      advertisedName =
+          new AdvertisedName(
+              self.getClient().getHost(),
+              Duration.ofSeconds(config.of(ConfigKeys.ADVERTISE_DNS_TTL_SECONDS)),
+              InetAddress::getAllByName,
+              System::nanoTime);
       health =
           new NodeHealth(
               state,
@@ -307,6 +316,7 @@ public final class RunningNode implements AutoCloseable {
               peers,
               disk,
               memory,
+              advertisedName,
               this::isPlainPortClosed);
       DiskAdmission diskAdmission = new DiskAdmission(self.getName());
       evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
@@ -576,6 +586,10 @@ public final class RunningNode implements AutoCloseable {
     Ticker nonBlocking =
         resources.push(Ticker.start("flotilla-checks-" + self.getName(), shards.activity()));
     periodicTasks.start(newMember, tasks, nonBlocking, transfers);
+    nonBlocking.every(
+        PeriodicTasks.IDLE_PERIOD,
+        "resolving this node's name",
+        new BlockingTask(transfers, advertisedName::isLookupDue, advertisedName::lookUp));
     resources.push(
         new FaultMonitor(
             config,

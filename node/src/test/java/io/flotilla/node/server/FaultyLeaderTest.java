@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
@@ -19,6 +20,7 @@ import java.net.URI;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.NoSuchElementException;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletionException;
@@ -120,6 +122,33 @@ final class FaultyLeaderTest {
     firewall.rejectPeerConnections(others.getFirst(), faulty);
     awaitYielded("has a broken link", "broken_link");
     await().until(() -> ledBy(others.getLast()).size() == 2);
+  }
+
+  @Test
+  void restartedNodeIsNotReadyAndGetsNoLeadershipWhileItsNameMayBeStale() throws Exception {
+    await().until(() -> others.stream().allMatch(n -> nodes.node(n).notReadyReason().isEmpty()));
+    nodes.stop(faulty);
+    nodes.with("advertise.dns-ttl-seconds", "3600").start(List.of(faulty), nodes.names());
+
+    String reason = "is waiting for DNS caches to learn its address";
+    await().until(() -> problems().contains("node " + faulty + " is not ready: " + reason));
+    GroupId shard = nodes.node(faulty).views().get().shards().getFirst().group();
+    await()
+        .ignoreException(NoSuchElementException.class)
+        .untilAsserted(() -> {
+          String leader =
+              others.stream().filter(n -> ledBy(n).contains(shard)).findAny().orElseThrow();
+          assertThatThrownBy(
+                  () -> raft(leader).transferLeadership(shard, raft(faulty).self()).join())
+              .hasMessageContaining(reason);
+        });
+
+    // When all nodes start, none is better than another.
+    nodes.names().forEach(nodes::stop);
+    nodes.startAll();
+    await()
+        .until(
+            () -> nodes.names().stream().anyMatch(n -> nodes.node(n).notReadyReason().isEmpty()));
   }
 
   private void awaitYielded(String problem, String cause) {
