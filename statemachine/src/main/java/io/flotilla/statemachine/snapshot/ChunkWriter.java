@@ -51,7 +51,7 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
   private static final int CHUNK_BYTES = 64 * 1024;
 
   private final Consumer<byte[]> chunks;
-  private final ByteSink payload = new ByteSink(CHUNK_BYTES * 2);
+  private ByteSink payload = new ByteSink(CHUNK_BYTES * 2);
   private final ByteSink fragment = new ByteSink(ChunkedKeyEncoder.FRAGMENT_BYTES * 2);
   private int visitedDatabase;
   private int writtenDatabase;
@@ -74,6 +74,9 @@ public final class ChunkWriter implements KeyspaceWalk.Visitor {
     payload.clear();
     payload.u8(HEADER).raw(header, 0, header.length);
     flush();
+    if (header.length > CHUNK_BYTES) { // Cached scripts can make it megabytes long.
+      payload = new ByteSink(CHUNK_BYTES * 2);
+    }
   }
 
   @Override
