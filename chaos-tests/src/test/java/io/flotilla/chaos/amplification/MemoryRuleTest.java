@@ -6,7 +6,6 @@ import static io.flotilla.chaos.amplification.UseLoad.REQUESTS;
 import static io.flotilla.chaos.amplification.UseLoad.SUBSCRIPTIONS;
 import static io.flotilla.chaos.amplification.UseLoad.WAITERS;
 import static java.util.Collections.nCopies;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.amplification.MemoryEpisode.Event;
 import io.flotilla.chaos.amplification.MemoryEpisode.Load;
@@ -23,7 +22,6 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -51,11 +49,15 @@ final class MemoryRuleTest {
         new MemoryEpisode(nCopies(3, 256), 3, 5, 100_000, phases, false, 1), directory);
   }
 
+  static Stream<UseLoad> uses() {
+    String selected = System.getProperty("memory.uses", ".*");
+    return Stream.of(UseLoad.values()).filter(use -> use.name().matches(selected));
+  }
+
   @ParameterizedTest
-  @EnumSource
+  @MethodSource("uses")
   @Tag("soak")
   void useStaysWithinItsReservationsAndNeedsThem(UseLoad use) throws IOException {
-    assumeTrue(use.name().matches(System.getProperty("memory.uses", ".*")));
     EpisodeRunner.run(
         new MemoryEpisode(nCopies(3, 512), 3, 5, 100_000, List.of(use.phase()), false, 1),
         directory);

@@ -51,6 +51,11 @@ enum Workload {
   NAMES(Sizes.NAME, "", "CLIENT SETNAME $value; CLIENT SETINFO lib-name $value", "", "CLIENT LIST"),
   NEW_SCRIPTS(Sizes.SCRIPT, "", "EVAL $source 1 $key"),
   LIBRARIES(Sizes.SCRIPT, "", "FUNCTION LOAD REPLACE $library"),
+  LOGGED(
+      Sizes.SMALL,
+      "CONFIG SET commandlog-request-larger-than 1 commandlog-large-request-max-len 1000000"
+          + " slowlog-entry-max-string-len 65536",
+      "ECHO $value"),
   IDLE(Sizes.SMALL, "", ""),
   SERVED(Sizes.ANY, "", "", "XREAD BLOCK 0 STREAMS $key $", "XADD $key MAXLEN 1 * f $value"),
   SEARCH(

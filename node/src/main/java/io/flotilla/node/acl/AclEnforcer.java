@@ -1,6 +1,7 @@
 package io.flotilla.node.acl;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.session.Authenticator;
 import io.flotilla.node.session.ClientRequest;
@@ -56,7 +57,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   private final ClusterUsers cluster;
   private final PeerQueries queries;
   private final Function<Session, String> clientInfo;
-  private final AclLog denials = new AclLog();
+  private final AclLog denials;
   private final LogThrottle failedLoginThrottle = new LogThrottle(Duration.ofSeconds(1));
 
   /** The last password of CONFIG SET that this node has seen. Only in memory, for CONFIG GET. */
@@ -73,7 +74,9 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
       LocalAclUsers users,
       ClusterUsers cluster,
       PeerQueries queries,
-      Function<Session, String> clientInfo) {
+      Function<Session, String> clientInfo,
+      MemoryPool pool) {
+    this.denials = new AclLog(pool);
     this.queries = queries;
     this.users = users;
     this.cluster = cluster;

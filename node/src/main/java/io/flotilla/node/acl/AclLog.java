@@ -1,15 +1,15 @@
 package io.flotilla.node.acl;
 
 import io.flotilla.node.clusterwide.PeerQueries;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.RecentEntries;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.Deque;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -43,11 +43,19 @@ final class AclLog {
     }
   }
 
-  /** Newest first. */
-  private final Deque<DenialEntry> entries = new ArrayDeque<>();
-
+  private final RecentEntries<DenialEntry> entries;
   private final Map<Denial.Reason, Long> counts = new EnumMap<>(Denial.Reason.class);
   private long nextId;
+
+  AclLog(MemoryPool pool) {
+    entries =
+        new RecentEntries<>(
+            pool,
+            entry ->
+                (long) entry.client.length()
+                    + entry.kind.object.length()
+                    + entry.kind.user.length());
+  }
 
   synchronized void add(
       Denial denial, String context, String client, long nowMillis, int maxEntries) {
@@ -66,15 +74,13 @@ final class AclLog {
             .findFirst()
             .orElse(null);
     if (before == null) {
-      entries.addFirst(new DenialEntry(kind, nextId++, 1, nowMillis, nowMillis, client));
+      entries.add(new DenialEntry(kind, nextId++, 1, nowMillis, nowMillis, client), maxEntries);
     } else {
       entries.remove(before);
-      entries.addFirst(
+      entries.add(
           new DenialEntry(
-              kind, before.id(), before.count() + 1, before.firstMillis(), nowMillis, client));
-    }
-    while (entries.size() > maxEntries) {
-      entries.removeLast();
+              kind, before.id(), before.count() + 1, before.firstMillis(), nowMillis, client),
+          maxEntries);
     }
   }
 

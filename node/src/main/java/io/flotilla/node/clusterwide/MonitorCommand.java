@@ -66,7 +66,8 @@ public final class MonitorCommand implements CommandFeature {
             (node, lines) ->
                 queries
                     .send(node, Query.MONITOR_LINES, lines)
-                    .thenApply(answer -> !answer.isEmpty()));
+                    .thenApply(answer -> !answer.isEmpty()),
+            context.pool());
     links.onLinkUp(node -> loop.execute(() -> renew(context, node)));
     renewPeriodically(context, loop);
   }

@@ -1,5 +1,8 @@
 package io.flotilla.node.clusterwide;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.RemoteMonitors;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.ids.NodeId;
@@ -69,6 +72,8 @@ final class MonitorSender implements RemoteMonitors {
   private final Executor loop;
   private final Transport transport;
   private final Map<NodeId, Subscription> subscriptions = new HashMap<>();
+  private final MemoryPool pool;
+  private final Reservation memory;
   private boolean flushScheduled;
 
   /**
@@ -76,7 +81,13 @@ final class MonitorSender implements RemoteMonitors {
    *
    * @param registry receives this sender while it has subscriptions, and null afterward
    */
-  MonitorSender(Consumer<@Nullable RemoteMonitors> registry, Executor loop, Transport transport) {
+  MonitorSender(
+      Consumer<@Nullable RemoteMonitors> registry,
+      Executor loop,
+      Transport transport,
+      MemoryPool pool) {
+    this.pool = pool;
+    this.memory = pool.open(MemoryUse.DIAGNOSTICS);
     this.registry = registry;
     this.loop = loop;
     this.transport = transport;
@@ -90,10 +101,11 @@ final class MonitorSender implements RemoteMonitors {
   @Override
   public synchronized void show(String line) {
     byte[] bytes = Ascii.bytes(line);
+    long maxBytes = Math.min(MAX_QUEUED_BYTES, pool.limitBytes(memory.use()) / 2);
     for (Subscription each : subscriptions.values()) {
       each.lines.add(bytes);
       each.queuedBytes += LINE_BYTES + bytes.length;
-      if (each.lost || each.queuedBytes > MAX_QUEUED_BYTES) {
+      if (each.lost || each.queuedBytes > maxBytes) {
         each.discardLines();
       }
     }
@@ -106,7 +118,12 @@ final class MonitorSender implements RemoteMonitors {
     scheduleFlush();
   }
 
+  private void updateMemory() {
+    memory.set(subscriptions.values().stream().mapToLong(each -> each.queuedBytes).max().orElse(0));
+  }
+
   private void scheduleFlush() {
+    updateMemory();
     if (!flushScheduled) {
       flushScheduled = true;
       loop.execute(this::flush);
@@ -126,6 +143,7 @@ final class MonitorSender implements RemoteMonitors {
                 .thenAcceptAsync(wanted -> answered(node, each, renewals, wanted), loop);
       }
     });
+    updateMemory();
   }
 
   /** An answer does not end a subscription that was renewed after its batch was sent. */

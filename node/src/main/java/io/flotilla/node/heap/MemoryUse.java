@@ -67,6 +67,9 @@ public enum MemoryUse {
   /** The scripts that replicas and coordinators cache. */
   SCRIPTS(Kind.CLIENT),
 
+  /** SLOWLOG, COMMANDLOG, ACL LOG, and the lines that wait for monitors. */
+  DIAGNOSTICS(Kind.CLIENT),
+
   /** The output of snapshots and slot exports that has not spilled to disk. */
   SNAPSHOTS(Kind.CLIENT),
 

@@ -14,7 +14,8 @@ import org.jspecify.annotations.Nullable;
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
 final class SubscribeCommand implements CommandRunner, EntryCommand {
   private static final Reply TOO_MANY =
-      Reply.error("ERR too many subscriptions on this node; raise client.subscription-mebibytes");
+      Reply.error(
+          "ERR too many subscriptions on this node; raise client.subscription-mebibytes or -Xmx");
 
   private final PubSubBroker broker;
   private final PlainPubSub plain;

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.metadata.RetryBudget;
+import io.flotilla.node.shard.CompiledLibraries;
 import io.flotilla.node.work.Computation;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -107,7 +108,7 @@ final class ClusterLibraries {
   static List<FunctionLibrary> compile(List<byte[]> texts) {
     checkSize(texts.size(), texts.stream().mapToLong(text -> text.length).sum());
     return Computation.call(
-        () -> texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList());
+        () -> texts.stream().map(text -> CompiledLibraries.of(ByteString.copyFrom(text))).toList());
   }
 
   /** Throws if a cluster cannot have these libraries together. */
@@ -322,7 +323,7 @@ final class ClusterLibraries {
       last =
           new Compiled(
               metadata.getLibrariesVersion(),
-              Computation.call(() -> previous.withSources(texts(metadata))));
+              Computation.call(() -> previous.withSources(texts(metadata), CompiledLibraries::of)));
       compiled = last;
     }
     return last.set();

@@ -183,7 +183,7 @@ final class ClientServer {
     search =
         new NodeSearch(
             nodeInfo.self(), rpc.leaders(), () -> sessionContext().router().table(), heap.pool());
-    access = new AclEnforcer(nodeUsers, users, queries, ClientList::line);
+    access = new AclEnforcer(nodeUsers, users, queries, ClientList::line, heap.pool());
     node.setSearchStatus(search::status);
     sessionContext =
         new SessionContext(

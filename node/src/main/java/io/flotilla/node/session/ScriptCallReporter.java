@@ -1,11 +1,13 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.ScriptCallReport;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,7 +17,7 @@ import org.jspecify.annotations.Nullable;
 public final class ScriptCallReporter implements ScriptCallListener {
   /**
    * A script may occupy the thread that would send its lines. A monitor is disconnected if more
-   * than this would be queued.
+   * than this would be queued, or more than the pool has.
    */
   private static final long MAX_WAITING_BYTES = 32 << 20;
 
@@ -23,9 +25,10 @@ public final class ScriptCallReporter implements ScriptCallListener {
   private static final int LINE_BYTES = 100;
 
   private final SessionContext context;
-  private final AtomicLong waitingBytes = new AtomicLong();
+  private final Reservation waiting;
 
-  ScriptCallReporter(SessionContext context) {
+  ScriptCallReporter(SessionContext context, MemoryPool pool) {
+    this.waiting = pool.open(MemoryUse.DIAGNOSTICS);
     this.context = context;
   }
 
@@ -99,15 +102,14 @@ public final class ScriptCallReporter implements ScriptCallListener {
             : Monitor.line(context.wallMicros(), database, "lua", argv);
     Monitor.relay(context, line);
     for (Session monitor : context.clients().monitors()) {
-      if (line == null || waitingBytes.get() + bytes > MAX_WAITING_BYTES) {
+      if (line == null || waiting.bytes() + bytes > MAX_WAITING_BYTES || !waiting.tryAdd(bytes)) {
         disconnect(monitor);
       } else {
-        waitingBytes.addAndGet(bytes);
         monitor
             .connection()
             .loop()
             .execute(() -> {
-              waitingBytes.addAndGet(-bytes);
+              waiting.add(-bytes);
               monitor.push(line);
             });
       }

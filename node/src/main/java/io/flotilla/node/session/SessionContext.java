@@ -51,12 +51,12 @@ public final class SessionContext implements RespServer.Sessions {
   private final LongSupplier nanoTime;
   private final LongSupplier wallMillis;
   private final ClientRegistry clients;
-  private final ScriptCallReporter scriptCalls = new ScriptCallReporter(this);
+  private final ScriptCallReporter scriptCalls;
   private final ClientMemory clientMemory = new ClientMemory(this);
   private final SessionCounters counters = new SessionCounters();
-  private final SlowLog slowLog = new SlowLog();
-  private final SlowLog largeRequestLog = new SlowLog();
-  private final SlowLog largeReplyLog = new SlowLog();
+  private final SlowLog slowLog;
+  private final SlowLog largeRequestLog;
+  private final SlowLog largeReplyLog;
   private final SlotLoad slotLoad;
   private final LatencyEvents latency;
   private final CrossProtocolGuard crossProtocolGuard = new CrossProtocolGuard();
@@ -100,6 +100,10 @@ public final class SessionContext implements RespServer.Sessions {
     this.nanoTime = nanoTime;
     this.wallMillis = wallMillis;
     this.latency = new LatencyEvents(wallMillis);
+    this.slowLog = new SlowLog(pool);
+    this.largeRequestLog = new SlowLog(pool);
+    this.largeReplyLog = new SlowLog(pool);
+    this.scriptCalls = new ScriptCallReporter(this, pool);
     this.replyMemory = new ReplyMemoryLimit(heap.pool());
   }
 

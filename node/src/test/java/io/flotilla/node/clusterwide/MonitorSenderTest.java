@@ -2,6 +2,7 @@ package io.flotilla.node.clusterwide;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.session.TestNode;
 import java.io.IOException;
 import java.util.ArrayList;
@@ -22,7 +23,8 @@ final class MonitorSenderTest {
           (node, lines) -> {
             sent.add(new Batch(lines, new CompletableFuture<>()));
             return sent.getLast().answer();
-          });
+          },
+          new MemoryPool(1L << 30));
 
   @Test
   void subscriptionEndsUnlessItWasRenewed() {

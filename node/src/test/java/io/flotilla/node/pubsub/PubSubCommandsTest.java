@@ -219,7 +219,7 @@ final class PubSubCommandsTest {
       client
           .expect(
               "SUBSCRIBE " + "c".repeat(1 << 20),
-              "(error) ERR too many subscriptions on this node; raise client.subscription-mebibytes")
+              "(error) ERR too many subscriptions on this node; raise client.subscription-mebibytes or -Xmx")
           .expect("SUBSCRIBE c", "[\"subscribe\", \"c\", 1]");
     }
   }

@@ -223,7 +223,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new ClusterUsers(
             cluster, isCommand, () -> context.settings().password(), ClusterUsers.TIMEOUT),
         queries,
-        ClientList::line);
+        ClientList::line,
+        heap.pool());
   }
 
   private static final class NoOtherNodes implements PubSubPeers {

@@ -1,10 +1,10 @@
 package io.flotilla.node.session.stats;
 
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.RecentEntries;
 import io.flotilla.statemachine.bytes.Ascii;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Deque;
 import java.util.List;
 
 /**
@@ -42,8 +42,19 @@ public final class SlowLog {
   public record Entry(
       long unixMicros, long amount, List<byte[]> arguments, String client, String name) {}
 
-  private final Deque<Entry> entries = new ArrayDeque<>();
+  private final RecentEntries<Entry> entries;
   private long added;
+
+  public SlowLog(MemoryPool pool) {
+    entries =
+        new RecentEntries<>(
+            pool,
+            entry ->
+                entry.name.length()
+                    + entry.arguments.stream()
+                        .mapToLong(each -> ARGUMENT_BYTES + each.length)
+                        .sum());
+  }
 
   /** Adds a command, and drops the oldest entries beyond the maximum length. */
   public synchronized void add(
@@ -57,11 +68,8 @@ public final class SlowLog {
     added++;
     // The logs of several nodes are merged by time, which must keep the order of each.
     long micros =
-        entries.isEmpty() ? unixMicros : Math.max(unixMicros, entries.getFirst().unixMicros());
-    entries.addFirst(new Entry(micros, amount, truncate(argv, limits), client, name));
-    while (entries.size() > maxLength) {
-      entries.removeLast();
-    }
+        Math.max(unixMicros, entries.stream().findFirst().map(Entry::unixMicros).orElse(0L));
+    entries.add(new Entry(micros, amount, truncate(argv, limits), client, name), maxLength);
   }
 
   /** Returns up to this many entries. */
