@@ -701,6 +701,15 @@ public final class ConfigKeys {
               "A follower that lags by fewer entries catches up from the log instead of"
                   + " receiving the whole snapshot."));
 
+  public static final ConfigKey<Boolean> SNAPSHOT_KEEP_FOR_FOLLOWERS =
+      key(
+          ConfigKey.bool(
+              "snapshot.keep-for-followers",
+              true,
+              "Whether a leader keeps the log that an absent or slow follower lacks, up to the size"
+                  + " of the shard's snapshot and unless the disk is low.",
+              "A follower that was away briefly then receives only the writes that it missed."));
+
   // Consistency checks
 
   public static final ConfigKey<Integer> CONSISTENCY_CHECK_INTERVAL_MINUTES =

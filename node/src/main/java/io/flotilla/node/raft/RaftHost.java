@@ -799,7 +799,7 @@ public final class RaftHost implements AutoCloseable {
     private void deleteObsoleteFiles(Replica replica) {
       GroupDirectory directory = directories.of(replica.group());
       try {
-        directory.snapshots().removeOld(replica.isSendingSnapshot());
+        directory.snapshots().removeOld(replica.snapshotsBeingSent());
         directory
             .fileDeleter()
             .deleteLinks(

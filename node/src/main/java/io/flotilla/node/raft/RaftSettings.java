@@ -28,6 +28,8 @@ import java.time.Duration;
  *     restart; see {@link SnapshotPolicy} for large shards
  * @param preservedEntries how many entries before a snapshot stay in the log, so that a slightly
  *     lagging follower needs no snapshot
+ * @param keepForFollowers whether a leader keeps the entries that an absent or slow follower lacks,
+ *     up to the size of a snapshot
  * @param freeDiskBytesMin the free disk space required to open a log
  */
 @RecordBuilder
@@ -44,6 +46,7 @@ public record RaftSettings(
     long snapshotLogBytes,
     long snapshotEntries,
     long preservedEntries,
+    boolean keepForFollowers,
     long freeDiskBytesMin)
     implements RaftSettingsBuilder.With {
 
@@ -114,6 +117,7 @@ public record RaftSettings(
         64L * MIB,
         1_000_000,
         2_000,
+        true,
         64L * MIB);
   }
 

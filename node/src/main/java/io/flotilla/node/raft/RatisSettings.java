@@ -43,7 +43,7 @@ public final class RatisSettings {
    */
   static final int ENTRY_FRAME_BYTES = 8;
 
-  /** Snapshot chunk size; each side holds one chunk in memory at a time. */
+  /** The largest snapshot chunk, and the size of every chunk over gRPC. */
   static final int SNAPSHOT_CHUNK_BYTES = 4 * 1024 * 1024;
 
   /**
@@ -189,7 +189,7 @@ public final class RatisSettings {
     Appender.setBufferElementLimit(p, InboundRpcQueue.MAX_QUEUED_ENTRIES);
     // (M) The default sleeps 1 ms before each append.
     Appender.setWaitTimeMin(p, TimeDuration.ZERO);
-    // Lagging followers get the leader's snapshot file in chunks, verified by MD5.
+    // Lagging followers get the leader's snapshot file in chunks.
     Appender.setInstallSnapshotEnabled(p, true);
     Appender.setSnapshotChunkSizeMax(p, SizeInBytes.valueOf(SNAPSHOT_CHUNK_BYTES));
     // Retry quickly at first (every millisecond without a restarted peer counts), then back off to

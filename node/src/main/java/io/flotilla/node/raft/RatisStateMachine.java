@@ -12,6 +12,7 @@ import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import io.flotilla.node.raft.transport.LeaderCompleteness;
 import io.flotilla.node.raft.transport.LinkedAppender;
+import io.flotilla.node.raft.transport.SnapshotTransfers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.File;
 import java.io.IOException;
@@ -131,6 +132,16 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public DeferredFollowers deferredFollowers() {
     return replica.deferredFollowers();
+  }
+
+  @Override
+  public SnapshotTransfers snapshotTransfers() {
+    return replica.snapshotTransfers();
+  }
+
+  @Override
+  public void snapshotSent() {
+    replica.snapshots().reporter().deleteObsolete(replica);
   }
 
   @Override

@@ -16,6 +16,7 @@ import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.LinkedAppender;
+import io.flotilla.node.raft.transport.SnapshotTransfers;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.io.InputStream;
@@ -113,6 +114,8 @@ final class Replica implements ShardLog {
   private final ReplicaScheduler scheduler;
   private final int entryBytesMax;
   private final long snapshotLogBytes;
+  private final boolean keepForFollowers;
+  private final SnapshotTransfers snapshotTransfers = new SnapshotTransfers(System::nanoTime);
   private volatile boolean lowOnDisk;
 
   /** The first index that the archive needs, now and at the last purge. */
@@ -175,6 +178,7 @@ final class Replica implements ShardLog {
     this.halt = halt;
     this.entryBytesMax = settings.entryBytesMax();
     this.snapshotLogBytes = settings.snapshotLogBytes();
+    this.keepForFollowers = settings.keepForFollowers();
     this.deferredFollowers =
         new DeferredFollowers(
             followerSelector,
@@ -816,8 +820,13 @@ final class Replica implements ShardLog {
     scheduler.setBatchedApply(enabled);
   }
 
-  boolean isSendingSnapshot() {
-    return appenders.values().stream().anyMatch(LinkedAppender::isSendingSnapshot);
+  SnapshotTransfers snapshotTransfers() {
+    return snapshotTransfers;
+  }
+
+  /** The indexes of the snapshots to keep for followers. */
+  Set<Long> snapshotsBeingSent() {
+    return lowOnDisk ? Set.of() : snapshotTransfers.snapshotIndexes();
   }
 
   /** Returns the last index to purge, given what the archive and the followers need. */
@@ -838,12 +847,19 @@ final class Replica implements ShardLog {
     if (lowOnDisk) {
       return snapshotIndex;
     }
+    long snapshotBytes = snapshots.files().latestBytes();
+    List<LogRetention.LastIndex> lagging =
+        keepForFollowers
+            ? appenders.values().stream().map(LinkedAppender::followerLastIndex).toList()
+            : List.of();
     long limit =
-        LogRetention.purgeLimit(
-            logDirectory,
-            snapshotIndex,
-            appenders.values().stream().mapToLong(LinkedAppender::firstIndexToRetain),
-            Math.max(snapshotLogBytes, snapshots.files().latestBytes()));
+        Math.min(
+            LogRetention.purgeLimit(
+                logDirectory,
+                snapshotIndex,
+                snapshotTransfers.firstIndexes(),
+                Math.max(snapshotLogBytes, snapshotBytes)),
+            LogRetention.purgeLimitForLagging(logDirectory, snapshotIndex, lagging, snapshotBytes));
     retainedUpTo = limit < snapshotIndex ? snapshotIndex : -1;
     return limit;
   }
@@ -861,6 +877,7 @@ final class Replica implements ShardLog {
       retainedUpTo = -1;
       var unused =
           d.getRaftLog().purge(Math.min(index, retention.getAsLong() - 1)); // Ratis logs a failure.
+      snapshots.reporter().deleteObsolete(this);
     }
   }
 

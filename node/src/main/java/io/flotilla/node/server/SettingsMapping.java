@@ -101,6 +101,7 @@ public final class SettingsMapping {
         (long) config.of(ConfigKeys.SNAPSHOT_LOG_MEBIBYTES) << 20,
         config.of(ConfigKeys.SNAPSHOT_EVERY_ENTRIES),
         config.of(ConfigKeys.SNAPSHOT_KEEP_ENTRIES),
+        config.of(ConfigKeys.SNAPSHOT_KEEP_FOR_FOLLOWERS),
         defaults.freeDiskBytesMin());
   }
 

@@ -3,6 +3,9 @@ package io.flotilla.node.raft;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.SnapshotBytes;
 import io.flotilla.node.raft.transport.InboundRpcQueue;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -10,6 +13,7 @@ import java.nio.file.Path;
 import java.util.ArrayDeque;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
+import java.util.stream.IntStream;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.FileChunkProto;
@@ -20,6 +24,7 @@ import org.apache.ratis.proto.RaftProtos.InstallSnapshotResult;
 import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.proto.RaftProtos.TermIndexProto;
+import org.apache.ratis.thirdparty.com.google.protobuf.ByteString;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -28,6 +33,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Tests which RPCs reach a replica, in which order and on which thread. */
 class InboundRpcQueueTest {
   private static final InboundRpcQueue.Check NO_CHECK = () -> {};
+  private static final byte[] FILE = SnapshotBytes.of(new LogPosition(5, 100), new byte[100]);
 
   /** Tasks for the blocking executor; the test runs them explicitly. */
   private final Queue<Runnable> tasks = new ArrayDeque<>();
@@ -134,7 +140,7 @@ class InboundRpcQueueTest {
   }
 
   @Test
-  void snapshotIsInstalledAfterFsyncAndPendingAppends() {
+  void snapshotIsInstalledAfterFsyncAndPendingAppends() throws IOException {
     AppendEntriesRequestProto append = append(5, 1, 1);
     assertThat(queue.tryAppend(append)).isNotNull();
     CompletableFuture<InstallSnapshotReplyProto> first = queue.install(chunk(0, false), NO_CHECK);
@@ -145,6 +151,7 @@ class InboundRpcQueueTest {
     assertThat(replica.chunks).hasSize(2);
     assertThat(replica.chunks.getLast().getSnapshotChunk().getDone()).isFalse();
     assertThat(last).isNotDone();
+    assertThat(stagedFile()).hasBinaryContent(FILE);
 
     replica.written(0, append);
     runTasks();
@@ -152,7 +159,7 @@ class InboundRpcQueueTest {
     SnapshotChunkProto end = replica.chunks.getLast().getSnapshotChunk();
     assertThat(end.getDone()).isTrue();
     assertThat(end.getFileChunksList()).isEmpty();
-    assertThat(end.getRequestIndex()).isEqualTo(2);
+    assertThat(stagingDir).as("the leftovers are deleted").isEmptyDirectory();
     assertThat(last.join().getRequestIndex()).as("the response identifies the chunk").isEqualTo(1);
   }
 
@@ -166,22 +173,27 @@ class InboundRpcQueueTest {
     assertThat(last).isNotDone();
   }
 
-  /** Its response was lost; Ratis would abort the transfer. */
+  /** Its response was lost. */
   @Test
-  void resentChunkGetsSameResponse() {
-    deliver(chunk(0, false));
-    for (boolean done : new boolean[] {false, true}) {
-      int number = done ? 2 : 1;
-      CompletableFuture<InstallSnapshotReplyProto> response =
-          queue.install(chunk(number, done), NO_CHECK);
-      CompletableFuture<InstallSnapshotReplyProto> again =
-          queue.install(chunk(number, done), NO_CHECK);
-      runTasks();
-      assertThat(again.join()).isEqualTo(response.join());
+  void resentChunkIsWrittenOnce() throws IOException {
+    for (int number : new int[] {0, 1, 1}) {
+      assertThat(deliver(chunk(number, false)).join().getRequestIndex()).isEqualTo(number);
     }
-    assertThat(replica.chunks)
-        .extracting(chunk -> chunk.getSnapshotChunk().getRequestIndex())
-        .containsExactly(0, 1, 2, 3);
+    assertThat(stagedFile()).hasBinaryContent(FILE);
+  }
+
+  @Test
+  void incompleteSnapshotIsNotInstalled() {
+    assertThat(deliver(chunk(0, true))).isCompletedExceptionally();
+    assertThat(replica.chunks).noneMatch(chunk -> chunk.getSnapshotChunk().getDone());
+  }
+
+  @Test
+  void chunksDoNotAccumulateBehindASlowDisk() {
+    assertThat(IntStream.range(0, 1000).mapToObj(i -> queue.install(chunk(0, false), NO_CHECK)))
+        .anyMatch(CompletableFuture::isCompletedExceptionally);
+    runTasks();
+    assertThat(deliver(chunk(0, false))).isCompleted();
   }
 
   @Test
@@ -189,35 +201,45 @@ class InboundRpcQueueTest {
     Path left = Files.createDirectories(stagingDir.resolve("snapshot-earlier")).resolve("piece");
     Files.writeString(left, "some megabytes");
     InstallSnapshotRequestProto first = chunk(0, false);
-    deliver(
-        first.toBuilder()
-            .setLeaderTerm(4)
-            .setSnapshotChunk(
-                first.getSnapshotChunk().toBuilder().setRequestId("a deposed leader's"))
-            .build());
-    assertThat(left).exists();
+    assertThat(deliver(first.toBuilder().setLeaderTerm(4).build())).isCompleted();
+    assertThat(left).as("after a deposed leader's chunk").exists();
 
-    deliver(first);
-    assertThat(stagingDir).isEmptyDirectory();
+    assertThat(deliver(first)).isCompleted();
+    assertThat(left).doesNotExist();
     assertThat(replica.chunks).hasSize(1);
   }
 
-  /** The later transfer removes the files that the earlier one is about to publish. */
+  /** The later transfer would remove the file that the earlier one is about to install. */
   @Test
-  void supersededTransferIsNotPublished() {
+  void laterTransferWaitsForAnInstallation() throws IOException {
     AppendEntriesRequestProto append = append(5, 1, 1);
-    var unused = queue.tryAppend(append);
-    CompletableFuture<InstallSnapshotReplyProto> earlier = queue.install(chunk(0, true), NO_CHECK);
-    runTasks();
-    InstallSnapshotRequestProto.Builder later = chunk(0, false).toBuilder();
-    later.getSnapshotChunkBuilder().setRequestId("later");
-    deliver(later.build());
+    assertThat(queue.tryAppend(append)).isNotNull();
+    assertThat(deliver(chunk(0, false))).isCompleted();
+    CompletableFuture<InstallSnapshotReplyProto> earlier = deliver(chunk(1, true));
+    InstallSnapshotRequestProto.Builder first = chunk(0, false).toBuilder();
+    first.getSnapshotChunkBuilder().setRequestId("later");
+    CompletableFuture<InstallSnapshotReplyProto> later = deliver(first.build());
+    assertThat(later).isNotDone();
+    assertThat(stagedFile()).hasBinaryContent(FILE);
 
     replica.written(0, append);
     runTasks();
+    assertThat(earlier).isCompleted();
+    assertThat(later).isCompleted();
+  }
 
+  @Test
+  void leaderThatIsDeposedDuringTheVerificationInstallsNothing() {
+    AppendEntriesRequestProto append = append(5, 1, 1);
+    assertThat(queue.tryAppend(append)).isNotNull();
+    assertThat(deliver(chunk(0, false))).isCompleted();
+    CompletableFuture<InstallSnapshotReplyProto> last = deliver(chunk(1, true));
+
+    replica.term = 6;
+    replica.written(0, append);
+    runTasks();
+    assertThat(last.join().getResult()).isEqualTo(InstallSnapshotResult.NOT_LEADER);
     assertThat(replica.chunks).noneMatch(chunk -> chunk.getSnapshotChunk().getDone());
-    assertThat(earlier).isCompletedExceptionally();
   }
 
   /** Ratis adopts the configuration in a chunk, whatever it responds. */
@@ -230,16 +252,21 @@ class InboundRpcQueueTest {
     assertThat(deposed.join().getTerm()).isEqualTo(5);
     assertThat(replica.chunks).isEmpty();
 
-    deliver(chunk(2, false));
+    assertThat(deliver(chunk(0, false))).isCompleted();
     assertThat(replica.chunks.getLast().hasLastRaftConfigurationLogEntryProto()).isTrue();
     replica.committed = 100;
-    deliver(chunk(3, false));
+    assertThat(deliver(chunk(1, false))).isCompleted();
     assertThat(replica.chunks.getLast().hasLastRaftConfigurationLogEntryProto()).isFalse();
   }
 
-  private void deliver(InstallSnapshotRequestProto chunk) {
-    var unused = queue.install(chunk, NO_CHECK);
+  private CompletableFuture<InstallSnapshotReplyProto> deliver(InstallSnapshotRequestProto chunk) {
+    CompletableFuture<InstallSnapshotReplyProto> response = queue.install(chunk, NO_CHECK);
     runTasks();
+    return response;
+  }
+
+  private Path stagedFile() throws IOException {
+    return DurableFiles.list(stagingDir).getFirst().resolve("snapshot.5_100");
   }
 
   private static RaftRpcRequestProto leaderHeader() {
@@ -257,8 +284,9 @@ class InboundRpcQueueTest {
     return append.build();
   }
 
-  /** A chunk of a snapshot at entry 100. */
+  /** One of the two chunks of {@link #FILE}. */
   private static InstallSnapshotRequestProto chunk(int number, boolean last) {
+    int half = FILE.length / 2;
     return InstallSnapshotRequestProto.newBuilder()
         .setServerRequest(leaderHeader())
         .setLeaderTerm(5)
@@ -268,7 +296,10 @@ class InboundRpcQueueTest {
                 .setRequestId("transfer")
                 .setRequestIndex(number)
                 .setTermIndex(TermIndexProto.newBuilder().setTerm(5).setIndex(100))
-                .addFileChunks(FileChunkProto.newBuilder().setChunkIndex(number))
+                .addFileChunks(
+                    FileChunkProto.newBuilder()
+                        .setOffset(number * half)
+                        .setData(ByteString.copyFrom(FILE, number * half, half)))
                 .setDone(last))
         .build();
   }

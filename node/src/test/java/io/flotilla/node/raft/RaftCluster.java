@@ -77,13 +77,18 @@ public final class RaftCluster implements AutoCloseable {
   private final Map<NodeId, Set<NodeId>> linked = new ConcurrentHashMap<>();
   private final Map<NodeId, CompletableFuture<Void>> delays = new ConcurrentHashMap<>();
   private volatile RpcInterceptor interceptor = (subject, request) -> request.get();
+  private volatile @Nullable RequestInterceptor requestInterceptor;
 
   /**
    * The default election timeouts, and small log files. A stall of one second can change the
    * leader, so use {@link #stable} unless the test needs Ratis's timers.
    */
   public static RaftSettings quick() {
-    return RaftSettings.defaults().withLog(64 * 1024, 256 * 1024, 64L * 1024 * 1024, 1_000_000, 0);
+    return RaftSettings.defaults()
+        .withLog(64 * 1024, 256 * 1024, 64L * 1024 * 1024, 1_000_000, 0)
+        .with()
+        .keepForFollowers(false)
+        .build();
   }
 
   /**
@@ -243,6 +248,19 @@ public final class RaftCluster implements AutoCloseable {
     interceptor = newInterceptor;
   }
 
+  /** Like {@link RpcInterceptor}, but sees the recipient and the request's bytes. */
+  @FunctionalInterface
+  interface RequestInterceptor {
+    CompletableFuture<byte[]> intercept(
+        NodeId to, Subject subject, byte[] body, Supplier<CompletableFuture<byte[]>> request)
+        throws IOException;
+  }
+
+  /** Takes the place of the {@link RpcInterceptor}. */
+  void interceptRequests(RequestInterceptor newInterceptor) {
+    requestInterceptor = newInterceptor;
+  }
+
   /** Holds back all further RPCs to the node, without a timeout, until the future completes. */
   void delayRpcsTo(NodeId node, CompletableFuture<Void> resumed) {
     delays.put(node, resumed);
@@ -289,6 +307,17 @@ public final class RaftCluster implements AutoCloseable {
       CompletableFuture<Void> resumed = delays.get(to);
       if (resumed != null && !resumed.isDone()) {
         return resumed.thenCompose(now -> links.call(to, subject, body, timeout));
+      }
+      RequestInterceptor inspector = requestInterceptor;
+      if (inspector != null) {
+        ByteBuffer bytes = ByteBuffer.allocate(body.bytes());
+        body.writeTo(bytes);
+        try {
+          return inspector.intercept(
+              to, subject, bytes.array(), () -> links.call(to, subject, body, timeout));
+        } catch (IOException e) {
+          return CompletableFuture.failedFuture(e);
+        }
       }
       CompletableFuture<byte[]> response =
           interceptor.intercept(subject, () -> links.call(to, subject, body, timeout));

@@ -9,13 +9,18 @@ import io.flotilla.node.raft.storage.DurableFiles;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
-import java.io.UncheckedIOException;
+import java.io.RandomAccessFile;
 import java.nio.file.Path;
-import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import org.apache.ratis.proto.RaftProtos.FileChunkProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
+import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
@@ -25,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 /** Transfers a snapshot of several chunks over an unreliable link. */
 @Tag("cluster")
 class SnapshotTransferTest {
-  /** With this many entries a snapshot has six chunks. */
+  /** With this many entries a snapshot has 22 MB. */
   private static final int ENTRIES = 370;
 
   private static final String TEXT = "x".repeat(60_000);
@@ -36,6 +41,14 @@ class SnapshotTransferTest {
   private LogPosition last;
   private Path stagingDir;
   private final AtomicInteger sent = new AtomicInteger();
+
+  /** The data in the chunks that were passed on to the follower. */
+  private final AtomicLong deliveredBytes = new AtomicLong();
+
+  /** The link is down for chunks that begin at or beyond this offset. */
+  private final AtomicLong brokenAt = new AtomicLong(Long.MAX_VALUE);
+
+  private final AtomicBoolean broken = new AtomicBoolean();
 
   @BeforeEach
   void leaveOneBehind(@TempDir Path dir) throws IOException {
@@ -51,57 +64,99 @@ class SnapshotTransferTest {
     cluster.close();
   }
 
-  /**
-   * Each link failure used to restart the transfer, so with frequent failures it never finished.
-   */
   @Test
-  void brokenLinkResendsOnlyOneChunk() throws Exception {
-    long chunks =
-        Math.ceilDiv(
-            cluster.snapshots(cluster.leader(group), group).latestBytes(),
-            (long) RatisSettings.SNAPSHOT_CHUNK_BYTES);
-    Set<Integer> lostRequests = Set.of(3, 6);
-    int lostResponse = 5;
-    cluster.interceptRpcs((subject, request) -> {
-      if (subject == Subject.SNAPSHOT && sent.get() == 0) {
-        // The first chunk is retried until the starting node is reachable.
-        return request.get().whenComplete((response, failure) -> sent.set(failure == null ? 1 : 0));
-      }
-      int number = subject == Subject.SNAPSHOT ? sent.incrementAndGet() : 0;
-      return lostRequests.contains(number)
-          ? CompletableFuture.failedFuture(new IOException("the link broke"))
-          : number == lostResponse
-              ? request
-                  .get()
-                  .thenCompose(
-                      response -> CompletableFuture.failedFuture(new IOException("the link broke")))
-              : request.get();
-    });
-    cluster.start(lagging);
-    cluster.awaitApplied(lagging, group, last.index());
-    assertThat(sent).hasValue((int) chunks + 3);
+  void transferResumesAfterBrokenLinks() throws Exception {
+    startWithLinkBrokenAt(5_000_000);
+    breakLinkAt(12_000_000);
+    assertCatchesUpAfterReceiving(snapshotBytes(), last);
     assertThat(cluster.journal(lagging, group).entries()).hasSize(ENTRIES + 1);
-    await("an empty staging directory").until(() -> DurableFiles.list(stagingDir).isEmpty());
   }
 
-  /** Abandoned transfers once filled the disk of a node that took long to catch up. */
   @Test
-  void newTransferDeletesRemainsOfPreviousOne() throws Exception {
-    Queue<Integer> transfers = new ConcurrentLinkedQueue<>();
-    cluster.interceptRpcs((subject, request) -> {
+  void transferResumesInALaterTerm() throws Exception {
+    startWithLinkBrokenAt(12_000_000);
+    NodeId first = cluster.leader(group);
+    brokenAt.set(0);
+    cluster.transferLeadership(group, otherThan(first));
+    cluster.transferLeadership(group, first);
+    assertCatchesUpAfterReceiving(snapshotBytes(), last);
+  }
+
+  @Test
+  void anotherLeaderResumesAnEqualFile() throws Exception {
+    startWithLinkBrokenAt(12_000_000);
+    cluster.transferLeadership(group, otherThan(cluster.leader(group)));
+    assertCatchesUpAfterReceiving(snapshotBytes(), last);
+  }
+
+  /** Meanwhile, the first leader is a follower, and takes more snapshots than it retains. */
+  @Test
+  void leaderResumesItsSnapshotDespiteNewerOnesAndAnotherLeader() throws Exception {
+    NodeId first = cluster.leader(group);
+    NodeId second = otherThan(first);
+    long bytes = snapshotBytes();
+    cluster.write(group, "only in the second leader's snapshot");
+    cluster.awaitApplied(second, group, last.index() + 1);
+    cluster.host(second).takeSnapshot(group).join();
+    startWithLinkBrokenAt(12_000_000);
+    long fromFirst = deliveredBytes.get();
+
+    brokenAt.set(0);
+    cluster.transferLeadership(group, second);
+    breakLinkAt(5_000_000);
+    await().until(() -> deliveredBytes.get() >= fromFirst + 5_000_000);
+    brokenAt.set(0);
+    LogPosition end = last;
+    for (int i = 0; i < 3; i++) {
+      end = writeAndSnapshot(5);
+      cluster.awaitApplied(first, group, end.index());
+      cluster.host(first).takeSnapshot(group).join();
+    }
+    cluster.transferLeadership(group, first);
+
+    assertCatchesUpAfterReceiving(deliveredBytes.get() - fromFirst + bytes, end);
+    assertThat(cluster.snapshots(lagging, group).latestIndex()).isEqualTo(last.index());
+    await("the sent file's deletion")
+        .until(() -> cluster.snapshots(first, group).named().size() == 2);
+  }
+
+  @Test
+  void damagedPartIsNeverInstalled() throws Exception {
+    startWithLinkBrokenAt(5_000_000);
+    Path part = DurableFiles.list(DurableFiles.list(stagingDir).getFirst()).getFirst();
+    try (RandomAccessFile file = new RandomAccessFile(part.toFile(), "rw")) {
+      await().until(() -> file.length() > 1000);
+      file.seek(1000);
+      file.write('y');
+    }
+    assertCatchesUpAfterReceiving(2 * snapshotBytes(), last);
+    assertThat(cluster.journal(lagging, group).entries())
+        .isEqualTo(cluster.journal(cluster.leader(group), group).entries());
+  }
+
+  /** Version 0.3.0 passes each chunk to Ratis, which checks their order and the MD5 sum. */
+  @Test
+  void followerThatCannotResumeGetsEveryChunkInOrder() throws Exception {
+    Set<String> transfers = ConcurrentHashMap.newKeySet();
+    CompletableFuture<RaftServerProtocol> follower = new CompletableFuture<>();
+    cluster.interceptRequests((to, subject, body, request) -> {
       if (subject != Subject.SNAPSHOT) {
         return request.get();
       }
-      int number = sent.incrementAndGet();
-      transfers.add(transfersOnDisk());
-      return number == 3 || number == 6
-          ? CompletableFuture.failedFuture(new IllegalStateException("restart the transfer"))
-          : request.get();
+      if (!follower.isDone() || sent.incrementAndGet() == 3) {
+        throw new IOException("the link broke");
+      }
+      InstallSnapshotRequestProto chunk = InstallSnapshotRequestProto.parseFrom(body);
+      transfers.add(chunk.getSnapshotChunk().getRequestId());
+      return CompletableFuture.completedFuture(
+          follower.join().installSnapshot(chunk).toByteArray());
     });
     cluster.start(lagging);
+    await().until(() -> cluster.log(lagging, group).leader() != null);
+    follower.complete((RaftServerProtocol) cluster.division(lagging, group));
+
     cluster.awaitApplied(lagging, group, last.index());
-    assertThat(sent.get()).isGreaterThan(8);
-    assertThat(transfers).allSatisfy(count -> assertThat(count).isLessThanOrEqualTo(1));
+    assertThat(transfers).hasSize(1);
   }
 
   @Test
@@ -175,7 +230,7 @@ class SnapshotTransferTest {
       return resumed.thenCompose(now -> request.get());
     });
     cluster.start(lagging);
-    await("the second chunk").until(() -> sent.get() == 2);
+    await("the second chunk").until(() -> sent.get() >= 2);
     return resumed;
   }
 
@@ -188,11 +243,48 @@ class SnapshotTransferTest {
     return cluster.write(group, "after the snapshot");
   }
 
-  private int transfersOnDisk() {
-    try {
-      return DurableFiles.list(stagingDir).size();
-    } catch (IOException e) {
-      throw new UncheckedIOException(e);
-    }
+  private void startWithLinkBrokenAt(long offset) throws IOException {
+    brokenAt.set(0);
+    Set<String> brokenAttempts = ConcurrentHashMap.newKeySet();
+    cluster.interceptRequests((to, subject, body, request) -> {
+      if (subject == Subject.SNAPSHOT) {
+        SnapshotChunkProto attempt = InstallSnapshotRequestProto.parseFrom(body).getSnapshotChunk();
+        FileChunkProto chunk = attempt.getFileChunks(0);
+        if (chunk.getOffset() >= brokenAt.get()
+            || brokenAttempts.contains(attempt.getRequestId())) {
+          brokenAttempts.add(attempt.getRequestId());
+          broken.compareAndSet(false, chunk.getOffset() > 0);
+          throw new IOException("the link broke");
+        }
+        deliveredBytes.addAndGet(chunk.getData().size());
+      }
+      return request.get();
+    });
+    cluster.start(lagging);
+    await().until(() -> cluster.log(lagging, group).leader() != null);
+    breakLinkAt(offset);
+  }
+
+  /** Lets the transfer continue up to this offset. */
+  private void breakLinkAt(long offset) {
+    brokenAt.set(offset);
+    broken.set(false);
+    await("a chunk at byte " + offset).until(() -> broken.get() && deliveredBytes.get() >= offset);
+  }
+
+  private void assertCatchesUpAfterReceiving(long bytes, LogPosition end) {
+    brokenAt.set(Long.MAX_VALUE);
+    cluster.awaitApplied(lagging, group, end.index());
+    assertThat(deliveredBytes).hasValue(bytes);
+    await("an empty staging directory").until(() -> DurableFiles.list(stagingDir).isEmpty());
+    assertThat(cluster.halts()).isEmpty();
+  }
+
+  private long snapshotBytes() {
+    return cluster.snapshots(cluster.leader(group), group).latestBytes();
+  }
+
+  private NodeId otherThan(NodeId leader) {
+    return cluster.others(leader).stream().filter(n -> !n.equals(lagging)).findAny().orElseThrow();
   }
 }

@@ -3,22 +3,33 @@ package io.flotilla.node.raft.storage;
 import java.io.File;
 import java.nio.file.Path;
 import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.TreeMap;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 
 /**
- * Retains a leader's log for followers that are catching up from an earlier snapshot. If a transfer
- * takes longer than the interval between snapshots, they would otherwise need one after another.
+ * Retains a leader's log for two kinds of followers. One that is catching up from an earlier
+ * snapshot would otherwise need one after another, if a transfer takes longer than the interval
+ * between snapshots. One that is absent or slow would need a snapshot that is larger than the
+ * entries it lacks.
  */
 public final class LogRetention {
   private static final Pattern CLOSED_SEGMENT = Pattern.compile("log_\\d+-(\\d+)");
+  private static final Pattern SEGMENT = Pattern.compile("log_(?:inprogress_)?(\\d+)(?:-\\d+)?");
 
   /**
    * The limit, in snapshot sizes. The log may be one snapshot long when the transfer begins, and
    * grows by less than another on any link that can keep up. The third allows for loading it.
    */
   private static final int MAX_SNAPSHOT_SIZES = 3;
+
+  /** The bounds of the last index that a follower has; equal if the leader knows that index. */
+  public record LastIndex(long min, long max) {}
 
   private LogRetention() {}
 
@@ -36,6 +47,42 @@ public final class LogRetention {
         .map(first -> first - 1)
         .min()
         .orElse(snapshotIndex);
+  }
+
+  /**
+   * Returns the last index to purge, so that each follower gets the log if that is no larger than
+   * the snapshot. Lists the directory only if a follower may lag.
+   */
+  public static long purgeLimitForLagging(
+      Path log, long snapshotIndex, List<LastIndex> followers, long snapshotBytes) {
+    if (followers.stream().allMatch(follower -> follower.min > snapshotIndex)) {
+      return snapshotIndex;
+    }
+    long oldest = oldestIndexWithin(log, snapshotBytes);
+    return followers.stream()
+        .filter(follower -> follower.max >= oldest)
+        .mapToLong(follower -> Math.max(follower.min, oldest) - 1)
+        .reduce(snapshotIndex, Math::min);
+  }
+
+  /** The first index of the newest segments that have at most this many bytes together. */
+  private static long oldestIndexWithin(Path log, long bytes) {
+    NavigableMap<Long, Long> sizes = new TreeMap<>();
+    for (File file : Objects.requireNonNullElse(log.toFile().listFiles(), new File[0])) {
+      Matcher segment = SEGMENT.matcher(file.getName());
+      if (segment.matches()) {
+        sizes.put(Long.parseLong(segment.group(1)), file.length());
+      }
+    }
+    long oldest = Long.MAX_VALUE;
+    long freeBytes = bytes;
+    for (Map.Entry<Long, Long> segment : sizes.descendingMap().entrySet()) {
+      freeBytes -= segment.getValue();
+      if (freeBytes >= 0) {
+        oldest = segment.getKey();
+      }
+    }
+    return oldest;
   }
 
   private static long bytesFrom(Path log, long index) {

@@ -18,7 +18,9 @@ import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -46,7 +48,7 @@ import org.jspecify.annotations.Nullable;
  * <p>A snapshot is written outside the directory that Ratis swaps, fsynced, and renamed into it,
  * and then the directory is fsynced. Only then does {@link #adopt} give its index to Ratis, which
  * purges the log up to there. A flipped bit or a missing tail fails {@link #check}. The same check
- * runs while Ratis sends the file, so a follower never receives the end of a damaged one.
+ * runs while a file is sent from its start, and on the follower before it is installed.
  *
  * <p>While Ratis installs a received snapshot (between {@link #beginInstall} and {@link
  * #endInstall}), no local snapshot is renamed into the directory; one that finishes in that window
@@ -268,7 +270,19 @@ public final class SnapshotFiles {
   }
 
   private Path fileAt(LogPosition p) {
-    return directory.resolve("snapshot." + p.term() + "_" + p.index());
+    return directory.resolve(nameOf(p));
+  }
+
+  static String nameOf(LogPosition p) {
+    return "snapshot." + p.term() + "_" + p.index();
+  }
+
+  /** The length and checksum that a file records, which tell it from others at its position. */
+  public static String fingerprint(Path file) throws IOException {
+    try (InputStream in = Files.newInputStream(file)) {
+      in.skipNBytes(Files.size(file) - TRAILER_BYTES);
+      return HexFormat.of().formatHex(in.readNBytes(Long.BYTES + Integer.BYTES));
+    }
   }
 
   /** The rest of a snapshot's data, given a stream from this class. */
@@ -298,24 +312,23 @@ public final class SnapshotFiles {
   }
 
   /**
-   * Removes all but the newest {@link #RETAINED} files.
+   * Removes all but the newest {@link #RETAINED} files, and obsolete parts of received ones.
    *
-   * @param sending whether a follower is receiving a snapshot, which must remain readable
+   * @param sending the indexes of the snapshots that followers are receiving, which are kept
    */
-  public void removeOld(boolean sending) throws IOException {
+  public void removeOld(Set<Long> sending) throws IOException {
     List<Named> all;
     synchronized (this) {
       all = installing ? List.of() : named();
     }
     // Delete outside the lock: it takes a millisecond per megabyte.
     for (Named old : all.subList(Math.min(RETAINED, all.size()), all.size())) {
-      if (sending) {
-        Files.deleteIfExists(old.file);
-      } else {
+      if (!sending.contains(old.position.index())) {
         SnapshotDeletion.delete(old.file);
+        Files.deleteIfExists(old.file.resolveSibling(old.file.getFileName() + ".md5"));
       }
-      Files.deleteIfExists(old.file.resolveSibling(old.file.getFileName() + ".md5"));
     }
+    StagedSnapshots.removeUpTo(incoming, latestIndex());
   }
 
   // ------------------------------------------------------------------------------------------------------------------- install

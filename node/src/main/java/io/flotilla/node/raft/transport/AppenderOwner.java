@@ -19,6 +19,12 @@ public interface AppenderOwner {
   /** The followers whose entries this replica defers while it leads. */
   DeferredFollowers deferredFollowers();
 
+  /** The snapshots from which followers are catching up. */
+  SnapshotTransfers snapshotTransfers();
+
+  /** Called when a follower no longer needs a snapshot's file. Never blocks. */
+  void snapshotSent();
+
   /** Called on the appender's thread when that thread starts. */
   void appenderStarted(NodeId follower, LinkedAppender appender);
 

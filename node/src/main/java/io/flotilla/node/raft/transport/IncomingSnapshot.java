@@ -1,11 +1,14 @@
 package io.flotilla.node.raft.transport;
 
-import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.raft.storage.StagedSnapshots;
 import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.Executor;
+import org.apache.ratis.proto.RaftProtos.FileChunkProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
@@ -15,44 +18,51 @@ import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.RaftServerProtocol;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Receives a snapshot from the leader, chunk by chunk.
  *
  * <pre>
- *   first chunk     delete the files of earlier transfers
- *   each chunk      Ratis writes it to the staging directory; fsync
- *   after the last  wait until every append is acknowledged
- *   an empty chunk  Ratis installs the snapshot, under its lock
+ *   each chunk      Ratis checks the sender, but gets no data; {@link StagedSnapshots} writes it
+ *   after the last  fsync and verify the file; wait until every append is acknowledged
+ *   then            Ratis installs the snapshot, under its lock
  * </pre>
  *
- * <p>Ratis would do the last three steps at once, under the lock that heartbeats need. This class
- * adds the empty chunk, so that only a few renames and their fsync run under the lock.
+ * <p>Ratis would do all this under the lock that heartbeats need, and could not resume a transfer.
+ * When a snapshot replaces the log, Ratis drops queued writes and leaves those appends in flight
+ * forever, hence the wait.
  *
- * <p>A chunk that is resent because its response was lost gets the same response; Ratis would abort
- * the transfer. When a snapshot replaces the log, Ratis drops queued writes and leaves those
- * appends in flight forever, hence the wait.
+ * <p>Invariant: a chunk is handled only after the previous one is complete, including its
+ * installation, so nothing changes a file between its verification and Ratis's rename.
  */
 final class IncomingSnapshot {
+  private static final Logger log = LoggerFactory.getLogger(IncomingSnapshot.class);
+
+  /**
+   * In the request id of a sender that can resume, separates the file's fingerprint from the
+   * attempt. Replies to it carry the received bytes as their snapshot index.
+   */
+  static final char ATTEMPT_SEPARATOR = '~';
+
+  /** Limits the chunks that wait for a slow disk while their senders time out and send more. */
+  static final long MAX_QUEUED_BYTES = 2L * LinkWindow.MAX_BYTES;
+
+  /** Each chunk counts as at least this large, which limits the number of empty ones. */
+  private static final int MIN_CHUNK_BYTES = 64 << 10;
+
   private final RaftServer.Division replica;
   private final DurableAppendAcks appends;
   private final SerialExecutor serial;
   private final Executor blockingExecutor;
 
-  /** The most recent chunk; accessed on the serial executor only. */
-  private @Nullable Chunk last;
+  /** Created with the first chunk. */
+  private @Nullable StagedSnapshots staged;
 
-  /** The most recent transfer, and the cleanup of all earlier ones; serial executor only. */
-  private @Nullable String currentTransfer;
-
-  private CompletableFuture<Void> removal = CompletableFuture.completedFuture(null);
-
-  private record Chunk(
-      String transfer, int number, CompletableFuture<InstallSnapshotReplyProto> response) {
-    boolean is(SnapshotChunkProto chunk) {
-      return transfer.equals(chunk.getRequestId()) && number == chunk.getRequestIndex();
-    }
-  }
+  // Guarded by this object's monitor.
+  private CompletableFuture<Void> lastHandled = CompletableFuture.completedFuture(null);
+  private long queuedBytes;
 
   /**
    * @param serial serializes all RPCs to the replica
@@ -72,65 +82,128 @@ final class IncomingSnapshot {
   /**
    * Receives a chunk.
    *
-   * @param precondition runs before a new chunk is accepted
+   * @param precondition runs before the chunk is accepted
    */
   CompletableFuture<InstallSnapshotReplyProto> receive(
       InstallSnapshotRequestProto request, InboundRpcQueue.Check precondition) {
-    SnapshotChunkProto chunk = request.getSnapshotChunk();
-    return serial.call(() -> {
-      Chunk known = last;
-      if (known != null && known.is(chunk)) {
-        return known.response;
+    int bytes = Math.max(MIN_CHUNK_BYTES, request.getSerializedSize());
+    CompletableFuture<Void> handled = new CompletableFuture<>();
+    CompletableFuture<Void> previous;
+    synchronized (this) {
+      if (queuedBytes + bytes > MAX_QUEUED_BYTES) {
+        return CompletableFuture.failedFuture(
+            new IOException("the replica is waiting for its disk"));
       }
-      precondition.require();
-      CompletableFuture<InstallSnapshotReplyProto> response =
-          chunk.getRequestIndex() == 0
-              ? begin(request).thenCompose(removed -> serial.call(() -> write(request)))
-              : write(request);
-      last = new Chunk(chunk.getRequestId(), chunk.getRequestIndex(), response);
-      return response;
+      queuedBytes += bytes;
+      previous = lastHandled;
+      lastHandled = handled;
+    }
+    CompletableFuture<InstallSnapshotReplyProto> response =
+        previous.thenCompose(turn -> serial.call(() -> handle(request, precondition)));
+    var unused =
+        response
+            .thenCompose(reply -> removeObsolete(request, reply))
+            .whenComplete((done, failure) -> {
+              synchronized (this) {
+                queuedBytes -= bytes;
+              }
+              handled.complete(null);
+            });
+    return response;
+  }
+
+  private CompletableFuture<InstallSnapshotReplyProto> handle(
+      InstallSnapshotRequestProto request, InboundRpcQueue.Check precondition) throws IOException {
+    precondition.require();
+    SnapshotChunkProto chunk = request.getSnapshotChunk();
+    InstallSnapshotReplyProto accepted = forward(withoutData(request, false));
+    if (accepted.getResult() != InstallSnapshotResult.SUCCESS) {
+      return CompletableFuture.completedFuture(replyTo(chunk, accepted));
+    }
+    CompletableFuture<Long> written = callBlocking(() -> write(request));
+    if (chunk.getDone()) {
+      InstallSnapshotRequestProto end = withoutData(request, true);
+      return written.thenCompose(bytes -> install(end)).thenApply(reply -> replyTo(chunk, reply));
+    }
+    return written.thenApply(bytes ->
+        chunk.getRequestId().indexOf(ATTEMPT_SEPARATOR) < 0
+            ? replyTo(chunk, accepted)
+            : accepted.toBuilder().setSnapshotIndex(bytes).build());
+  }
+
+  /** Returns the number of bytes that the file has. */
+  private long write(InstallSnapshotRequestProto request) throws IOException {
+    SnapshotChunkProto chunk = request.getSnapshotChunk();
+    StagedSnapshots files = staged();
+    StagedSnapshots.Id id = idOf(chunk);
+    if (chunk.getRequestIndex() == 0) {
+      String sender = request.getServerRequest().getRequestorId().toStringUtf8();
+      files.begin(sender, id, chunk.getTotalSize());
+    }
+    long bytes = 0;
+    for (FileChunkProto part : chunk.getFileChunksList()) {
+      bytes = files.write(id, part.getOffset(), part.getData().asReadOnlyByteBuffer());
+    }
+    if (chunk.getDone()) {
+      files.verify(id);
+    }
+    return bytes;
+  }
+
+  private CompletableFuture<Boolean> removeObsolete(
+      InstallSnapshotRequestProto request, InstallSnapshotReplyProto reply) {
+    if (!request.getSnapshotChunk().getDone()
+        || reply.getResult() != InstallSnapshotResult.SUCCESS) {
+      return CompletableFuture.completedFuture(false);
+    }
+    return callBlocking(() -> {
+      try {
+        staged().clear();
+        return true;
+      } catch (IOException e) {
+        log.warn("cannot delete partly received snapshots: replica={}", replica, e);
+        return false;
+      }
     });
   }
 
-  /**
-   * Supersedes the earlier transfers and removes their files, unless the sender is deposed.
-   * Removals run one after another, so that a slow one cannot remove a later transfer's files.
-   */
-  private CompletableFuture<Void> begin(InstallSnapshotRequestProto request) {
-    if (request.getLeaderTerm() >= replica.getInfo().getCurrentTerm()) {
-      currentTransfer = request.getSnapshotChunk().getRequestId();
-      removal =
-          removal
-              .exceptionally(failure -> null)
-              .thenCompose(done -> runBlocking(this::removeEarlier));
+  /** The directory of a closed replica may belong to its successor. */
+  private StagedSnapshots staged() throws IOException {
+    if (!replica.getInfo().isAlive()) {
+      throw new IOException("the replica is closed");
     }
-    return removal;
+    if (staged == null) {
+      Path directory = replica.getStateMachine().getStateMachineStorage().getTmpDir().toPath();
+      staged = new StagedSnapshots(directory);
+    }
+    return staged;
   }
 
-  private CompletableFuture<InstallSnapshotReplyProto> write(InstallSnapshotRequestProto request)
-      throws IOException {
+  private static StagedSnapshots.Id idOf(SnapshotChunkProto chunk) {
+    String id = chunk.getRequestId();
+    int separator = id.indexOf(ATTEMPT_SEPARATOR);
+    return new StagedSnapshots.Id(
+        new LogPosition(chunk.getTermIndex().getTerm(), chunk.getTermIndex().getIndex()),
+        separator < 0 ? id : id.substring(0, separator));
+  }
+
+  /** Ratis takes each of these for the first chunk of a transfer. */
+  private static InstallSnapshotRequestProto withoutData(
+      InstallSnapshotRequestProto request, boolean install) {
     SnapshotChunkProto chunk = request.getSnapshotChunk();
-    InstallSnapshotReplyProto written = forward(with(request, chunk.toBuilder().setDone(false)));
-    if (written.getResult() != InstallSnapshotResult.SUCCESS) {
-      return CompletableFuture.completedFuture(written);
-    }
-    // One fsync of the whole file would delay the logs of all groups on this disk.
-    CompletableFuture<Void> fsync = runBlocking(() -> DurableFiles.syncTree(stagingDirectory()));
-    if (!chunk.getDone()) {
-      return fsync.thenApply(synced -> written);
-    }
-    InstallSnapshotRequestProto end =
-        with(
-            request,
-            chunk.toBuilder().clearFileChunks().setRequestIndex(chunk.getRequestIndex() + 1));
-    return fsync
-        .thenCompose(synced -> install(end))
-        .thenApply(reply -> reply.toBuilder().setRequestIndex(chunk.getRequestIndex()).build());
+    return request.toBuilder()
+        .setSnapshotChunk(
+            chunk.toBuilder()
+                .clearFileChunks()
+                .setRequestId(idOf(chunk).name())
+                .setRequestIndex(0)
+                .setDone(install))
+        .build();
   }
 
-  private static InstallSnapshotRequestProto with(
-      InstallSnapshotRequestProto request, SnapshotChunkProto.Builder chunk) {
-    return request.toBuilder().setSnapshotChunk(chunk).build();
+  private static InstallSnapshotReplyProto replyTo(
+      SnapshotChunkProto chunk, InstallSnapshotReplyProto reply) {
+    return reply.toBuilder().setRequestIndex(chunk.getRequestIndex()).build();
   }
 
   private CompletableFuture<InstallSnapshotReplyProto> install(InstallSnapshotRequestProto end) {
@@ -151,10 +224,6 @@ final class IncomingSnapshot {
       throws IOException {
     if (request.getLeaderTerm() < replica.getInfo().getCurrentTerm()) {
       return notLeader(request);
-    }
-    if (currentTransfer != null
-        && !currentTransfer.equals(request.getSnapshotChunk().getRequestId())) {
-      throw new IOException("a later snapshot transfer has superseded this one");
     }
     boolean committed =
         request.getSnapshotChunk().getTermIndex().getIndex()
@@ -182,32 +251,16 @@ final class IncomingSnapshot {
         .build();
   }
 
-  /** Ratis's staging directory, with a subdirectory per transfer. */
-  private Path stagingDirectory() {
-    return replica.getStateMachine().getStateMachineStorage().getTmpDir().toPath();
-  }
-
-  private void removeEarlier() throws IOException {
-    for (Path transfer : DurableFiles.list(stagingDirectory())) {
-      DurableFiles.removeTree(transfer);
-    }
-  }
-
   /** Runs slow file I/O off the serial executor. */
-  private CompletableFuture<Void> runBlocking(FileWork work) {
-    return CompletableFuture.runAsync(
+  private <T> CompletableFuture<T> callBlocking(Callable<T> work) {
+    return CompletableFuture.supplyAsync(
         () -> {
           try {
-            work.run();
-          } catch (IOException e) {
-            throw new UncheckedIOException(e);
+            return work.call();
+          } catch (Exception e) {
+            throw new CompletionException(e);
           }
         },
         blockingExecutor);
-  }
-
-  @FunctionalInterface
-  private interface FileWork {
-    void run() throws IOException;
   }
 }

@@ -1,23 +1,26 @@
 package io.flotilla.node.raft.transport;
 
+import io.flotilla.node.raft.storage.LogRetention;
 import io.flotilla.node.raft.transport.RaftLinks.Subject;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.UUID;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.ReentrantLock;
 import org.apache.ratis.conf.RaftProperties;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesReplyProto;
 import org.apache.ratis.proto.RaftProtos.AppendEntriesRequestProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotReplyProto;
 import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto;
+import org.apache.ratis.proto.RaftProtos.InstallSnapshotRequestProto.SnapshotChunkProto;
+import org.apache.ratis.proto.RaftProtos.LogEntryProto;
 import org.apache.ratis.proto.RaftProtos.RaftPeerRole;
 import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.retry.RetryPolicy;
@@ -27,6 +30,7 @@ import org.apache.ratis.server.RaftServerConfigKeys;
 import org.apache.ratis.server.leader.FollowerInfo;
 import org.apache.ratis.server.leader.LeaderState;
 import org.apache.ratis.server.leader.LogAppenderBase;
+import org.apache.ratis.server.protocol.TermIndex;
 import org.apache.ratis.server.raftlog.RaftLog;
 import org.apache.ratis.server.raftlog.RaftLogIOException;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
@@ -52,6 +56,10 @@ import org.slf4j.event.Level;
  * first failure ends the generation: its entries are resent, starting at the oldest unacknowledged
  * append, one request at a time until one succeeds. A response for an earlier generation still
  * updates the match index, but never moves the next index back.
+ *
+ * <p><b>A backlog</b> of committed entries is sent within the {@link LinkWindow}, like a snapshot.
+ * A follower may have one from the start of a generation, or from when it reaches the limits above,
+ * until it has been sent everything.
  *
  * <p><b>The commit index</b> is sent with the next entry or heartbeat. If a caller is waiting for
  * the follower to apply it ({@link #hurryCommits}), a heartbeat is sent early, even while later
@@ -87,14 +95,8 @@ public final class LinkedAppender extends LogAppenderBase {
   /** Pause between retries to a member that has been unresponsive for a long time. */
   public static final Duration MAX_RETRY_PAUSE = Duration.ofSeconds(1);
 
-  /**
-   * How long a snapshot chunk is retried before the transfer is aborted: a follower that is
-   * unreachable for longer has probably restarted and lost the earlier chunks.
-   */
-  private static final Duration CHUNK_RETRY_TIMEOUT = Duration.ofMinutes(1);
-
-  /** How long the appender thread waits for a chunk's response between heartbeat checks. */
-  private static final long INSTALL_POLL_MILLIS = 50;
+  /** The wakeup of a thread that has found the window full is lost if it is not waiting yet. */
+  private static final long WINDOW_POLL_MILLIS = 10;
 
   /** How long one request for immediate commit notifications lasts; it is renewed every second. */
   public static final Duration EAGER_COMMIT_DURATION = Duration.ofSeconds(3);
@@ -108,6 +110,12 @@ public final class LinkedAppender extends LogAppenderBase {
   private final AppenderOwner owner;
   private final long heartbeatNanos;
   private final DeferredFollowers deferredFollowers;
+  private final SnapshotTransfers transfers;
+  private final LinkWindow window;
+  private final Runnable wakeThread = super::notifyLogAppender;
+
+  /** The last index of the log when this appender was created. */
+  private final long initialIndex;
 
   private final ReentrantLock buildLock = new ReentrantLock();
   private final Object lock = new Object();
@@ -117,8 +125,8 @@ public final class LinkedAppender extends LogAppenderBase {
   /** When the appender thread may read files again; accessed by that thread only. */
   private long nextReadNanos = System.nanoTime();
 
-  /** The index of the snapshot from which the follower is catching up; negative if it is not. */
-  private volatile long catchUpIndex = RaftLog.INVALID_LOG_INDEX;
+  private volatile boolean backlogged = true;
+  private volatile boolean waitsForWindow;
 
   // The fields below are guarded by the lock.
   private final ArrayDeque<InFlightAppend> inFlight = new ArrayDeque<>();
@@ -135,12 +143,19 @@ public final class LinkedAppender extends LogAppenderBase {
   private boolean installing;
 
   LinkedAppender(
-      RaftServer.Division server, LeaderState leader, FollowerInfo follower, RaftLinks links) {
+      RaftServer.Division server,
+      LeaderState leader,
+      FollowerInfo follower,
+      RaftLinks links,
+      LinkWindow window) {
     super(server, leader, follower);
     this.node = new NodeId(follower.getId().toString());
     this.links = links;
     this.owner = (AppenderOwner) server.getStateMachine();
     this.deferredFollowers = owner.deferredFollowers();
+    this.transfers = owner.snapshotTransfers();
+    this.window = window;
+    this.initialIndex = follower.getNextIndex() - 1;
     RaftProperties properties = server.getRaftServer().getProperties();
     this.heartbeatNanos =
         TimeUnit.MILLISECONDS.toNanos(Math.max(1, server.properties().minRpcTimeoutMs() / 2));
@@ -186,21 +201,13 @@ public final class LinkedAppender extends LogAppenderBase {
   }
 
   /**
-   * The first index that the follower needs while it installs a snapshot and then catches up;
-   * {@link Long#MAX_VALUE} at other times, or if it has stopped responding.
+   * The end of the follower's log. One that has acknowledged nothing in this term has at most what
+   * the leader had at its election.
    */
-  public long firstIndexToRetain() {
-    long index = catchUpIndex;
-    long silentMillis = getFollower().getLastRpcResponseTime().elapsedTimeMs();
-    return index < 0 || silentMillis > RpcTimeouts.INSTALL_TIMEOUT.toMillis()
-        ? Long.MAX_VALUE
-        : Math.max(index, getFollower().getMatchIndex());
-  }
-
-  public boolean isSendingSnapshot() {
-    synchronized (lock) {
-      return installing;
-    }
+  public LogRetention.LastIndex followerLastIndex() {
+    long match = getFollower().getMatchIndex();
+    return new LogRetention.LastIndex(
+        match, match >= 0 ? match : Math.min(initialIndex, getFollower().getNextIndex() - 1));
   }
 
   /** Whether the last RPC to the follower failed. */
@@ -291,31 +298,87 @@ public final class LinkedAppender extends LogAppenderBase {
       long call;
       synchronized (lock) {
         if (!maySend()) {
+          backlogged = true;
           return;
         }
         currentGeneration = generation;
         call = ++lastCall;
       }
-      AppendEntriesRequestProto request = newAppendEntriesRequest(call, false);
-      if (request == null) {
-        return; // The previous entry was purged, so a snapshot is needed.
-      }
-      synchronized (lock) {
-        if (generation == currentGeneration) {
-          send(request);
+      LinkWindow.Permit permit = null;
+      if (backlogged && getFollower().getNextIndex() <= getRaftLog().getLastCommittedIndex()) {
+        permit = window.tryAcquire(LinkWindow.APPEND_DELAY_NANOS, wakeThread);
+        if (permit == null) {
+          waitsForWindow = true;
+          return;
         }
       }
+      if (!buildAndSend(currentGeneration, call, permit)) {
+        return; // The previous entry was purged, so a snapshot is needed.
+      }
     }
+    backlogged = false;
+  }
+
+  /** Returns false if no request can be built. Releases the permit, now or after the response. */
+  private boolean buildAndSend(
+      long currentGeneration, long call, LinkWindow.@Nullable Permit permit)
+      throws RaftLogIOException {
+    boolean sent = false;
+    try {
+      AppendEntriesRequestProto request =
+          permit == null ? newAppendEntriesRequest(call, false) : newBacklogRequest(call, permit);
+      synchronized (lock) {
+        if (request != null && generation == currentGeneration) {
+          send(request, permit);
+          sent = true;
+        }
+      }
+      return request != null;
+    } finally {
+      if (permit != null && !sent) {
+        permit.release(false);
+      }
+    }
+  }
+
+  /**
+   * Builds an append of the permit's size, or of one entry if that is larger. As in Ratis's own
+   * requests, the term is checked after the log has been read.
+   */
+  private @Nullable AppendEntriesRequestProto newBacklogRequest(long call, LinkWindow.Permit permit)
+      throws RaftLogIOException {
+    long next = getFollower().getNextIndex();
+    TermIndex previous = getPrevious(next);
+    if (previous == null && next > RaftLog.LEAST_VALID_LOG_INDEX) {
+      return newAppendEntriesRequest(call, false);
+    }
+    List<LogEntryProto> entries = new ArrayList<>();
+    long end = Math.min(getRaftLog().getNextIndex(), next + InboundRpcQueue.MAX_QUEUED_ENTRIES);
+    long freeBytes = permit.bytes();
+    for (long index = next; index < end && freeBytes > 0; index++) {
+      LogEntryProto entry = getRaftLog().get(index);
+      if (entry == null) {
+        throw new RaftLogIOException("log entry " + index + " was not found");
+      }
+      freeBytes -= entry.getSerializedSize();
+      if (freeBytes >= 0 || entries.isEmpty()) {
+        entries.add(entry);
+      }
+    }
+    return corrected(
+        getLeaderState().newAppendEntriesRequestProto(getFollower(), entries, previous, call));
   }
 
   @Override
   public @Nullable AppendEntriesRequestProto newAppendEntriesRequest(
       long callId, boolean isHeartbeat) throws RaftLogIOException {
     AppendEntriesRequestProto request = super.newAppendEntriesRequest(callId, isHeartbeat);
-    return request == null
-        ? null
-        : withInitializingFlag(
-            capLeaderCommit(request), getServer().getRaftConf(), getFollower().getId());
+    return request == null ? null : corrected(request);
+  }
+
+  private AppendEntriesRequestProto corrected(AppendEntriesRequestProto request) {
+    return withInitializingFlag(
+        capLeaderCommit(request), getServer().getRaftConf(), getFollower().getId());
   }
 
   /**
@@ -357,7 +420,7 @@ public final class LinkedAppender extends LogAppenderBase {
   }
 
   /** Requires the lock. */
-  private void send(AppendEntriesRequestProto request) {
+  private void send(AppendEntriesRequestProto request, LinkWindow.@Nullable Permit permit) {
     MessageBody body = new MessageBody(request);
     int count = request.getEntriesCount();
     InFlightAppend sent =
@@ -374,10 +437,16 @@ public final class LinkedAppender extends LogAppenderBase {
     sentCommit = Math.max(sentCommit, request.getLeaderCommit());
     resetHeartbeatTrigger();
     getFollower().updateLastRpcSendTime(sent.heartbeat);
+    if (permit != null) {
+      permit.sending(sent.bytes);
+    }
     var unused =
         links
             .call(node, Subject.APPEND, body, RpcTimeouts.REQUEST_TIMEOUT)
             .handle((response, failure) -> {
+              if (permit != null) {
+                permit.release(failure == null);
+              }
               if (failure == null) {
                 onResponse(sent, response);
               } else {
@@ -410,6 +479,9 @@ public final class LinkedAppender extends LogAppenderBase {
       failed(sent, e);
       return;
     }
+    if (sent.heartbeat && backlogged) {
+      window.onDelivered(sent.time.elapsedTime().toLong(TimeUnit.NANOSECONDS));
+    }
     FollowerInfo follower = getFollower();
     follower.updateLastRespondedAppendEntriesSendTime(sent.time);
     follower.updateLastRpcResponseTime();
@@ -420,9 +492,10 @@ public final class LinkedAppender extends LogAppenderBase {
         boolean advanced = follower.updateMatchIndex(reply.getMatchIndex());
         if (advanced) {
           follower.updateNextIndex(reply.getMatchIndex() + 1);
-          if (catchUpIndex >= 0
-              && getRaftLog().getLastCommittedIndex() - reply.getMatchIndex() <= MAX_IN_FLIGHT) {
-            catchUpIndex = RaftLog.INVALID_LOG_INDEX;
+          if (getRaftLog().getLastCommittedIndex() - reply.getMatchIndex() <= MAX_IN_FLIGHT) {
+            transfers.forget(node);
+          } else {
+            transfers.onMatched(node, reply.getMatchIndex());
           }
           deferredFollowers.onAcknowledged(
               node, reply.getMatchIndex(), sent.time.elapsedTime().toLong(TimeUnit.NANOSECONDS));
@@ -523,6 +596,7 @@ public final class LinkedAppender extends LogAppenderBase {
     inFlight.clear();
     inFlightBytes = 0;
     probing = true;
+    backlogged = true;
   }
 
   /**
@@ -551,11 +625,13 @@ public final class LinkedAppender extends LogAppenderBase {
   private void serve() throws InterruptedException, IOException {
     long passNanos = System.nanoTime();
     while (isRunning()) {
+      waitsForWindow = false;
       if (System.nanoTime() - nextReadNanos >= 0
           && (hasAppendEntries() || getLeaderState().isFollowerBootstrapping(getFollower()))) {
         SnapshotInfo snapshot = mayInstall() ? shouldInstallSnapshot() : null;
         if (snapshot != null) {
-          install(snapshot);
+          install(
+              transfers.choose(node, snapshot, index -> getRaftLog().getTermIndex(index) != null));
         } else {
           buildLock.lock();
           try {
@@ -592,7 +668,7 @@ public final class LinkedAppender extends LogAppenderBase {
           this,
           Causes.rootOf(cause).toString());
       nextReadNanos = System.nanoTime() + MAX_RETRY_PAUSE.toNanos();
-      catchUpIndex = RaftLog.INVALID_LOG_INDEX; // A repair must be able to purge the log.
+      transfers.forget(node); // A repair replaces the snapshot, or purges the log.
       owner.suspectDamagedFiles();
     }
   }
@@ -624,7 +700,7 @@ public final class LinkedAppender extends LogAppenderBase {
   private void sendHeartbeat() throws RaftLogIOException {
     AppendEntriesRequestProto heartbeat = newAppendEntriesRequest(++lastCall, true);
     if (heartbeat != null) {
-      send(heartbeat);
+      send(heartbeat, null);
     }
   }
 
@@ -654,7 +730,7 @@ public final class LinkedAppender extends LogAppenderBase {
         wait = Math.min(wait, TimeUnit.NANOSECONDS.toMillis(retryNanos - System.nanoTime()));
       }
     }
-    return Math.max(1, wait);
+    return Math.max(1, waitsForWindow ? Math.min(wait, WINDOW_POLL_MILLIS) : wait);
   }
 
   private boolean mayInstall() {
@@ -664,7 +740,7 @@ public final class LinkedAppender extends LogAppenderBase {
   }
 
   /** Sends a snapshot chunk by chunk, with heartbeats in between. */
-  private void install(SnapshotInfo snapshot) throws InterruptedException, RaftLogIOException {
+  private void install(SnapshotInfo snapshot) throws InterruptedException {
     InFlightAppend transfer;
     boolean retry;
     synchronized (lock) {
@@ -681,31 +757,20 @@ public final class LinkedAppender extends LogAppenderBase {
             snapshot.getTermIndex(),
             getFollower().getNextIndex(),
             getRaftLog().getStartIndex());
+    OutgoingSnapshot outgoing = new OutgoingSnapshot(snapshot, window, new Recipient(snapshot));
     try {
-      for (InstallSnapshotRequestProto chunk :
-          newInstallSnapshotRequests(UUID.randomUUID().toString(), snapshot)) {
-        InstallSnapshotReplyProto reply = sendChunk(chunk);
-        if (reply == null) {
-          return;
-        }
+      InstallSnapshotReplyProto reply = outgoing.send();
+      if (reply != null) {
         getFollower().updateLastRpcResponseTime();
-        if (!shouldContinue(reply, transfer)) {
-          return;
-        }
-        catchUpIndex = snapshot.getIndex();
+        onLastReply(reply, transfer, outgoing);
       }
-      installed(snapshot.getIndex());
-      log.info(
-          "follower installed the snapshot: appender={} snapshot={}",
-          this,
-          snapshot.getTermIndex());
-    } catch (ExecutionException | InvalidProtocolBufferException e) {
-      failed(transfer, e.getCause() == null ? e : e.getCause());
-    } catch (IllegalStateException e) {
-      if (!(e.getCause() instanceof IOException)) {
-        throw e;
+    } catch (ExecutionException e) {
+      if (outgoing.hasEnded() && links.isRejection(Causes.rootOf(e))) {
+        owner.suspectDamagedFiles(); // The follower verifies the file after the last chunk.
       }
-      suspectOwnFiles(e); // Ratis cannot read the next chunk.
+      failed(transfer, Causes.rootOf(e));
+    } catch (IOException e) {
+      suspectOwnFiles(e);
     } finally {
       synchronized (lock) {
         installing = false;
@@ -713,71 +778,67 @@ public final class LinkedAppender extends LogAppenderBase {
     }
   }
 
-  /**
-   * Sends a chunk and returns the reply; null if this node is no longer the leader. A chunk whose
-   * reply is lost is resent, so that a broken link does not discard the earlier chunks.
-   */
-  private @Nullable InstallSnapshotReplyProto sendChunk(InstallSnapshotRequestProto chunk)
-      throws InterruptedException,
-          ExecutionException,
-          InvalidProtocolBufferException,
-          RaftLogIOException {
-    boolean first = chunk.getSnapshotChunk().getRequestIndex() == 0;
-    long startNanos = System.nanoTime();
-    for (int attempts = 1; isRunning(); attempts++) {
-      try {
-        return sendChunkOnce(chunk);
-      } catch (ExecutionException e) {
-        if (chunk.getSnapshotChunk().getDone() && links.isRejection(Causes.rootOf(e))) {
-          owner.suspectDamagedFiles(); // The follower checks the file's digest after this chunk.
-        }
-        if (first
-            || links.isRejection(Causes.rootOf(e))
-            || System.nanoTime() - startNanos > CHUNK_RETRY_TIMEOUT.toNanos()) {
-          throw e;
-        }
-        log.debug("{}: resending snapshot chunk", this, e);
+  /** The follower during the transfer of one snapshot. */
+  private final class Recipient implements OutgoingSnapshot.Recipient {
+    private final SnapshotInfo snapshot;
+
+    Recipient(SnapshotInfo snapshot) {
+      this.snapshot = snapshot;
+    }
+
+    @Override
+    public CompletableFuture<byte[]> send(SnapshotChunkProto chunk) {
+      // The request has the server's current term, which is this leader's only if it still leads.
+      InstallSnapshotRequestProto request =
+          newInstallSnapshotNotificationRequest(snapshot.getTermIndex()).toBuilder()
+              .setSnapshotChunk(chunk)
+              .build();
+      if (!isRunning()) {
+        return CompletableFuture.failedFuture(new IOException("the leadership has ended"));
       }
-      long retryAtNanos = System.nanoTime() + pauseNanos(retryPolicy, attempts);
-      while (isRunning() && retryAtNanos - System.nanoTime() > 0) {
-        maybeSendHeartbeat();
-        TimeUnit.NANOSECONDS.sleep(
-            Math.min(retryAtNanos - System.nanoTime(), INSTALL_POLL_MILLIS * 1_000_000));
+      getFollower().updateLastRpcSendTime(false);
+      return links.call(
+          node, Subject.SNAPSHOT, new MessageBody(request), RpcTimeouts.INSTALL_TIMEOUT);
+    }
+
+    @Override
+    public boolean keepAlive() throws RaftLogIOException {
+      maybeSendHeartbeat();
+      return isRunning();
+    }
+
+    @Override
+    public void onBusy() {
+      if (BootstrappingMembers.isBootstrapping(getServer(), getFollower())) {
+        // The link is up and the follower is busy: verifying and fsyncing a large snapshot takes
+        // longer than the staging timeout. It is not a voter yet, so this cannot count toward a
+        // quorum.
+        getFollower().updateLastRpcResponseTime();
       }
     }
-    return null;
-  }
 
-  private @Nullable InstallSnapshotReplyProto sendChunkOnce(InstallSnapshotRequestProto chunk)
-      throws InterruptedException,
-          ExecutionException,
-          InvalidProtocolBufferException,
-          RaftLogIOException {
-    getFollower().updateLastRpcSendTime(false);
-    CompletableFuture<byte[]> response =
-        links.call(node, Subject.SNAPSHOT, new MessageBody(chunk), RpcTimeouts.INSTALL_TIMEOUT);
-    while (isRunning()) {
-      try {
-        return InstallSnapshotReplyProto.parseFrom(
-            response.get(INSTALL_POLL_MILLIS, TimeUnit.MILLISECONDS));
-      } catch (TimeoutException e) {
-        if (BootstrappingMembers.isBootstrapping(getServer(), getFollower())) {
-          // The link is up and the follower is busy: verifying and fsyncing a large snapshot takes
-          // longer than the staging timeout. It is not a voter yet, so this cannot count toward a
-          // quorum.
-          getFollower().updateLastRpcResponseTime();
-        }
-        maybeSendHeartbeat();
-      }
+    @Override
+    public void onChunkAccepted() {
+      getFollower().updateLastRpcResponseTime();
+      transfers.onChunkAccepted(node, snapshot);
     }
-    return null;
+
+    @Override
+    public boolean isRejection(Throwable failure) {
+      return links.isRejection(failure);
+    }
   }
 
-  /** Whether to send the next chunk. */
-  private boolean shouldContinue(InstallSnapshotReplyProto reply, InFlightAppend transfer) {
+  private void onLastReply(
+      InstallSnapshotReplyProto reply, InFlightAppend transfer, OutgoingSnapshot outgoing) {
     switch (reply.getResult()) {
-      case SUCCESS, IN_PROGRESS -> {
-        return true;
+      case SUCCESS -> {
+        installed(transfer.firstIndex);
+        log.info(
+            "follower installed the snapshot: appender={} index={} resumedAtByte={}",
+            this,
+            transfer.firstIndex,
+            outgoing.resumedBytes());
       }
       // The follower has everything in the snapshot. Its reply identifies the chunk, not a log
       // index.
@@ -795,10 +856,9 @@ public final class LinkedAppender extends LogAppenderBase {
         getFollower().setAttemptedToInstallSnapshot();
         failed(transfer, new IOException("snapshot transfer failed: " + reply.getResult()));
       }
-      case CONF_MISMATCH, UNRECOGNIZED ->
+      case IN_PROGRESS, CONF_MISMATCH, UNRECOGNIZED ->
           failed(transfer, new IOException("follower rejected the snapshot: " + reply.getResult()));
     }
-    return false;
   }
 
   private void installed(long index) {
@@ -807,6 +867,8 @@ public final class LinkedAppender extends LogAppenderBase {
       getFollower().setSnapshotIndex(index);
       errors = 0;
     }
+    transfers.onMatched(node, index);
+    owner.snapshotSent();
     getFollower().setAttemptedToInstallSnapshot();
     getLeaderState().onFollowerCommitIndex(getFollower(), index);
   }

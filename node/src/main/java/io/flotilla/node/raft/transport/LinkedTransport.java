@@ -1,7 +1,10 @@
 package io.flotilla.node.raft.transport;
 
 import java.net.InetSocketAddress;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import org.apache.ratis.conf.Parameters;
+import org.apache.ratis.protocol.RaftPeerId;
 import org.apache.ratis.rpc.RpcFactory;
 import org.apache.ratis.rpc.RpcType;
 import org.apache.ratis.server.RaftServer;
@@ -51,6 +54,7 @@ public final class LinkedTransport implements RpcType {
   private final class Factory implements ServerFactory {
     private final RaftLinks links;
     private final InetSocketAddress address;
+    private final Map<RaftPeerId, LinkWindow> windows = new ConcurrentHashMap<>();
 
     Factory(RaftLinks links, InetSocketAddress address) {
       this.links = links;
@@ -71,7 +75,9 @@ public final class LinkedTransport implements RpcType {
     public LogAppender newLogAppender(
         RaftServer.Division server, LeaderState leader, FollowerInfo follower) {
       BootstrappingMembers.onAppenderCreated(server, leader, follower);
-      return new LinkedAppender(server, leader, follower, links);
+      LinkWindow window =
+          windows.computeIfAbsent(follower.getId(), node -> new LinkWindow(System::nanoTime));
+      return new LinkedAppender(server, leader, follower, links, window);
     }
   }
 }

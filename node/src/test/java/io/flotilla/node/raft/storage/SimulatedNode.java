@@ -22,6 +22,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Random;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.UUID;
 import java.util.concurrent.CompletableFuture;
@@ -314,7 +315,7 @@ final class SimulatedNode implements AutoCloseable {
     private void writeSnapshot(long index) throws IOException {
       synchronized (disk) {
         directory.snapshots().write(new EmptySnapshot(new LogPosition(term, index)));
-        directory.snapshots().removeOld(false);
+        directory.snapshots().removeOld(Set.of());
         snapshot = index;
       }
     }
