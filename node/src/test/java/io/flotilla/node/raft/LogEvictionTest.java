@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.util.List;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.RaftLogBase;
+import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 import org.apache.ratis.util.AutoCloseableLock;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -43,6 +44,32 @@ final class LogEvictionTest {
       await().until(() -> cluster.host(leader).evictConsumedSegments() == 1);
       assertThat(cluster.host(leader).evictConsumedSegments()).isZero();
       assertThat(cluster.division(leader, group).getRaftLog().get(1).getIndex()).isEqualTo(1);
+    }
+  }
+
+  /** Segments accumulate while the eviction thread is delayed. */
+  @Test
+  void absentFollowerKeepsNoBacklogOnTheHeap(@TempDir Path directory) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId leader = cluster.leader(group);
+      cluster.stop(cluster.others(leader).getFirst());
+      for (int i = 0; i < 60; i++) { // ten segments
+        cluster.write(group, "x".repeat(40_000));
+      }
+      SegmentedRaftLog log = (SegmentedRaftLog) cluster.division(leader, group).getRaftLog();
+      AutoCloseableLock lock = log.writeLock();
+      try (lock) {
+        for (long index = 1; index <= 60; index++) {
+          assertThat(log.get(index)).isNotNull();
+        }
+      }
+
+      await()
+          .until(() -> {
+            long last = cluster.write(group, "x".repeat(40_000)).index();
+            return !log.isCachedFrom(last - 20);
+          });
     }
   }
 
