@@ -33,7 +33,7 @@ final class FullHeapTest {
   @Test
   void earlierLevelReplaysAsItRan() {
     assertThat(growingCommands(FeatureLevel.CHECKED_GROWTH - 1))
-        .extracting(each -> each.split(" ")[0])
+        .extracting(each -> each.split(" ", 2)[0])
         .contains("EXPIRE", "GETEX", "SMOVE", "RENAME");
   }
 
