@@ -10,7 +10,8 @@ release_parts() {
 upgrade 12 soak RollingUpgradeTest#level4*
 packages 16 packages_from_clone
 END
-  for run in containers:13 three-nodes:16 five-nodes:20 partial-failures:11 plain-ports:10 transactions:10 archive:8; do
+  for run in containers:13 three-nodes:16 five-nodes:20 partial-failures:11 plain-ports:10 transactions:10 \
+    overload:8 slow-link:5 archive:8; do
     echo "chaos-${run%:*} ${run#*:} chaos_run ${run%:*} off"
     echo "local-reads-${run%:*} ${run#*:} chaos_run ${run%:*} replicas"
   done

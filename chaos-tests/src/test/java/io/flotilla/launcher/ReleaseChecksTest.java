@@ -83,8 +83,8 @@ final class ReleaseChecksTest {
         .filteredOn(call -> call.contains("--self-test="))
         .map(call -> call.replaceFirst(".*=", ""))
         .containsExactly("a,b", "c", "d", "e");
-    assertThat(calls).filteredOn(call -> call.contains("--local-reads off")).hasSize(7);
-    assertThat(calls).filteredOn(call -> call.contains("--local-reads replicas")).hasSize(7);
+    assertThat(calls).filteredOn(call -> call.contains("--local-reads off")).hasSize(9);
+    assertThat(calls).filteredOn(call -> call.contains("--local-reads replicas")).hasSize(9);
     assertThat(run(0, ".ci/release")).containsExactly("conformance --timing");
   }
 

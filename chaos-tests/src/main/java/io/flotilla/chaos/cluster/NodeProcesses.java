@@ -8,6 +8,7 @@ import io.flotilla.testing.launch.ChildNode;
 import io.flotilla.testing.launch.Listener;
 import io.flotilla.testing.launch.NodeByNodeCluster;
 import java.io.IOException;
+import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
@@ -24,6 +25,7 @@ import java.util.function.Function;
 import java.util.function.IntSupplier;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
+import javax.net.ssl.SSLSocketFactory;
 
 /**
  * Node processes that a chaos run starts, stops, pauses and partitions directly rather than through
@@ -138,10 +140,15 @@ public final class NodeProcesses implements Cluster {
     /** The nodes run a build that records its fsyncs: {@link #syncRecords}. */
     POWER_LOSS,
     /** The nodes listen for plain clients: {@link #plainClients}. */
-    PLAIN_PORTS
+    PLAIN_PORTS,
+    /** The nodes also accept TLS clients: {@link #newTlsFactory}. */
+    TLS_CLIENTS
   }
 
   private void prepare(Set<Extra> extras) throws IOException {
+    if (extras.contains(Extra.TLS_CLIENTS)) {
+      NodeCertificate.install(processes);
+    }
     for (int node = 0; node <= spare(); node++) {
       Path disk = Files.createDirectories(disk(node));
       processes.node(node).setDataDirectory(dataOf(node));
@@ -267,6 +274,19 @@ public final class NodeProcesses implements Cluster {
   /** Returns the client address of a node, which may be the spare. */
   public InetSocketAddress client(int node) {
     return InetSocketAddress.createUnresolved("127.0.0.1", processes.port(node, Listener.CLIENT));
+  }
+
+  /** Returns the address of a node's health endpoints. */
+  public InetSocketAddress http(int node) {
+    return new InetSocketAddress(
+        InetAddress.getLoopbackAddress(), processes.port(node, Listener.HTTP));
+  }
+
+  /**
+   * Returns a factory of TLS clients without cached sessions. Requires {@link Extra#TLS_CLIENTS}.
+   */
+  public SSLSocketFactory newTlsFactory() {
+    return NodeCertificate.newClientFactory(processes);
   }
 
   /**

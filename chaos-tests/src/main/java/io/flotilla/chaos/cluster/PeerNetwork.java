@@ -12,6 +12,7 @@ import java.net.Socket;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -54,6 +55,11 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
   private Duration delay = Duration.ZERO;
   private Duration jitter = Duration.ZERO;
   private int breaksPerMille;
+  private final Map<Integer, Integer> bytesPerSecond = new HashMap<>();
+
+  /** For each link of limited bandwidth, the time at which it has sent all that it was given. */
+  private final Map<Direction, Long> idleNanos = new HashMap<>();
+
   private final AtomicInteger stalled = new AtomicInteger();
   private boolean closed;
 
@@ -133,8 +139,27 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
         + " ms";
   }
 
+  /** Limits each direction of a node's links to other nodes. Its connections share the rate. */
+  public synchronized void limitBandwidth(int node, int rate) {
+    bytesPerSecond.put(node, rate);
+  }
+
+  /** Returns the time until the link has sent these bytes after the earlier ones. */
+  synchronized Duration transmit(Direction link, int bytes, long nowNanos) {
+    Integer rate = bytesPerSecond.getOrDefault(link.from(), bytesPerSecond.get(link.to()));
+    if (rate == null) {
+      return Duration.ZERO;
+    }
+    long waitNanos =
+        Math.max(0, idleNanos.getOrDefault(link, nowNanos) - nowNanos)
+            + 1_000_000_000L * bytes / rate;
+    idleNanos.put(link, nowNanos + waitNanos);
+    return Duration.ofNanos(waitNanos);
+  }
+
   @Override
   public synchronized void heal() {
+    bytesPerSecond.clear();
     blockedDirections.clear();
     blockedFlows.clear();
     delay = Duration.ZERO;
@@ -238,9 +263,8 @@ public final class PeerNetwork implements NodeNetwork, Closeable {
                 : source.getInputStream()) {
       OutputStream out = sink.getOutputStream();
       for (int read = in.read(buffer); read >= 0; read = in.read(buffer)) {
-        Duration wait = delay();
-        if (!wait.isZero() && betweenNodes) {
-          pause(wait);
+        if (betweenNodes) {
+          pause(delay().plus(transmit(flow.direction(), read, System.nanoTime())));
         }
         awaitOpen(flow);
         if (betweenNodes && breaks()) {

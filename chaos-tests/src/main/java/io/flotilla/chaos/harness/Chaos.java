@@ -181,7 +181,7 @@ public final class Chaos implements Callable<Integer> {
       split = ",",
       paramLabel = "NAMES",
       description =
-          "Run the hour of faults that a release must pass, or only the named runs. With --time,"
+          "Run the faults that a release must pass, or only the named runs. With --time,"
               + " each run is a trial of that length.")
   private List<String> release = List.of();
 

@@ -112,6 +112,9 @@ final class ChaosRun {
       Map.of(
           "snapshot.every-entries", "300", "snapshot.keep-entries", "100", WRITE_DEADLINE, "1500");
 
+  /** Throughput is measured with the product's defaults. */
+  private static final Map<String, String> LOAD_SETTINGS = Map.of(WRITE_DEADLINE, "5000");
+
   /** With plain ports, each workload uses one of these. Their anchors are on different shards. */
   private static final List<Integer> DATABASES = List.of(0, 1, 0, 2, 0, 3, 15);
 
@@ -179,7 +182,8 @@ final class ChaosRun {
   }
 
   private Map<String, String> settings() {
-    Map<String, String> settings = new TreeMap<>(SETTINGS);
+    Map<String, String> settings =
+        new TreeMap<>(Faults.saturates(plan.faults()) ? LOAD_SETTINGS : SETTINGS);
     settings.putAll(plan.settings());
     return settings;
   }
@@ -317,6 +321,10 @@ final class ChaosRun {
   private @Nullable LogArchive archive(Cluster cluster) {
     if (Faults.extras(plan.faults()).contains(NodeProcesses.Extra.SMALL_DISKS)) {
       log("skipping the log check: log files on small disks cannot be hard-linked");
+      return null;
+    }
+    if (Faults.saturates(plan.faults())) {
+      log("skipping the log check: the writes that saturate the cluster are too many to record");
       return null;
     }
     if (!crossShardWorkloads.isEmpty()) {

@@ -68,8 +68,7 @@ final class ElectionsUnderLoad {
   }
 
   private static boolean hasPreferredLeaders(ClusterStatus status) {
-    return status.getShardsList().stream()
-        .allMatch(shard -> shard.getPreferredLeaderId().equals(shard.getGroup().getLeaderId()));
+    return status.getShardsList().stream().allMatch(Terms::hasPreferredLeader);
   }
 
   /** Writes to one slot, and tries the next node after any error. */

@@ -7,8 +7,8 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * One of the runs that a release must pass. Together they inject faults for an hour, and list every
- * fault except {@code disk-full}, which needs root and disables the committed log check.
+ * One of the runs that a release must pass. Together they inject faults for over an hour, and list
+ * every fault except {@code disk-full}, which needs root and disables the committed log check.
  *
  * <p>Each run has time for all of its faults at least once on two cores. None is longer than 15
  * minutes, because the harness keeps a run's whole history in memory.
@@ -75,6 +75,21 @@ record ReleaseRun(
               Duration.ofMinutes(7),
               names("kill pause isolate lossy transfer snapshot clock-jump memory-limit reshape"),
               names("append bank pipeline multi-key persist lease search import backup slots")),
+          // With few workloads, because they compete with the measured clients.
+          new ReleaseRun(
+              "overload",
+              Mode.CLUSTER,
+              3,
+              Duration.ofMinutes(5),
+              names("throttle overload storm tls-storm"),
+              names("register bank")),
+          new ReleaseRun(
+              "slow-link",
+              Mode.CLUSTER,
+              3,
+              Duration.ofMinutes(2),
+              names("slow-link"),
+              names("register bank")),
           // Without clock faults, so that each exported point is also checked against its time.
           new ReleaseRun(
               "archive",

@@ -76,6 +76,13 @@ public final class Faults {
   private static final String CORRUPT_NAME = "corrupt";
   private static final String FORGET_NAME = "forget";
   private static final String BIT_FLIP_NAME = "bit-flip";
+  private static final String SLOW_LINK_NAME = "slow-link";
+  private static final String THROTTLE_NAME = "throttle";
+  private static final String OVERLOAD_NAME = "overload";
+  private static final String STORM_NAME = "storm";
+  private static final String TLS_STORM_NAME = "tls-storm";
+
+  private static final List<String> LOAD_FAULTS = List.of(THROTTLE_NAME, OVERLOAD_NAME);
 
   private static final List<String> FSYNC_FAULTS =
       List.of(HUNG_DISK_NAME, ALL_DISKS_HUNG_NAME, SLOW_DISK_NAME, FAILED_FSYNC_NAME);
@@ -149,6 +156,11 @@ public final class Faults {
             new Named("slow", Faults::slow),
             new Named("lossy", ClusterType.PROCESSES, Faults::lossy),
             new Named("install", ClusterType.PROCESSES, Faults::install),
+            new Named(SLOW_LINK_NAME, ClusterType.PROCESSES, SlowLink::inject),
+            new Named(THROTTLE_NAME, ClusterType.PROCESSES, LoadFaults::throttle),
+            new Named(OVERLOAD_NAME, ClusterType.PROCESSES, LoadFaults::overload),
+            new Named(STORM_NAME, ClusterType.PROCESSES, ReconnectStorms::withoutTls),
+            new Named(TLS_STORM_NAME, ClusterType.PROCESSES, ReconnectStorms::withTls),
             new Named(MOVE_NAME, ClusterType.PROCESSES, Faults::move),
             new Named(REPLACE_NAME, ClusterType.PROCESSES, MembershipFaults::replace),
             new Named(ABANDON_NAME, ClusterType.PROCESSES, MembershipFaults::abandon),
@@ -189,6 +201,8 @@ public final class Faults {
       "changes node addresses or replica placement, and is slow when combined with"
           + " similar faults";
 
+  private static final String TIMED = "has targets for speed, which need an idle host";
+
   /** The opt-in faults, which do not run by default, with the reason. */
   private static final Map<String, String> OPT_IN =
       Map.ofEntries(
@@ -201,6 +215,11 @@ public final class Faults {
               FAIL_POINT_NAME,
               "runs an instrumented build whose slot moves can be stopped at each step"),
           Map.entry(MEMORY_LIMIT_NAME, "makes every write fail, which not all workloads expect"),
+          Map.entry(SLOW_LINK_NAME, TIMED),
+          Map.entry(THROTTLE_NAME, TIMED),
+          Map.entry(OVERLOAD_NAME, TIMED),
+          Map.entry(STORM_NAME, TIMED),
+          Map.entry(TLS_STORM_NAME, TIMED),
           Map.entry(MOVE_NAME, SLOW_TOPOLOGY_CHANGE),
           Map.entry(ABANDON_NAME, SLOW_TOPOLOGY_CHANGE),
           Map.entry(REMOVE_NAME, SLOW_TOPOLOGY_CHANGE),
@@ -259,7 +278,11 @@ public final class Faults {
   /** Whether a fault must control the whole cluster, so that no other is injected with it. */
   public static boolean runsAlone(String name) {
     return FSYNC_FAULTS.contains(name)
+        || LOAD_FAULTS.contains(name)
         || List.of(
+                SLOW_LINK_NAME,
+                STORM_NAME,
+                TLS_STORM_NAME,
                 MEMORY_LIMIT_NAME,
                 BIT_FLIP_NAME,
                 CORRUPT_NAME,
@@ -270,6 +293,11 @@ public final class Faults {
                 LOSE_DURING_CHANGE_NAME,
                 LOSE_AFTER_CHANGE_NAME)
             .contains(name);
+  }
+
+  /** Whether any of these faults saturates the cluster with writes that no transcript records. */
+  public static boolean saturates(Collection<String> names) {
+    return !Collections.disjoint(names, LOAD_FAULTS);
   }
 
   /** Returns the capabilities that the cluster must be started with for these faults. */
@@ -293,6 +321,9 @@ public final class Faults {
     if (names.contains(FAIL_POINT_NAME)) {
       extras.add(NodeProcesses.Extra.FAIL_POINTS);
     }
+    if (names.contains(TLS_STORM_NAME)) {
+      extras.add(NodeProcesses.Extra.TLS_CLIENTS);
+    }
     return extras;
   }
 
@@ -307,6 +338,7 @@ public final class Faults {
             "slow",
             "lossy",
             "install",
+            SLOW_LINK_NAME,
             MOVE_NAME,
             STALLED_TRUNCATION_NAME,
             STILL_DISK_NAME)
@@ -519,9 +551,7 @@ public final class Faults {
     int lacking = 0;
     while (System.nanoTime() < deadline && lacking < lagging.groups()) {
       LockSupport.parkNanos(Duration.ofSeconds(1).toNanos());
-      // A term change closes the log segment, so that it can be purged.
-      transfer(context, random);
-      snapshot(context, random);
+      purgeLogs(context, random);
       lacking = lagging.lacking();
     }
     return new Injected(
@@ -533,6 +563,12 @@ public final class Faults {
             + " logs were purged past its last entry",
         Duration.ZERO,
         cluster.network()::heal);
+  }
+
+  /** A term change closes a shard's log segment, so that the snapshots can purge it. */
+  static void purgeLogs(NemesisContext context, Random random) {
+    transfer(context, random);
+    snapshot(context, random);
   }
 
   /**

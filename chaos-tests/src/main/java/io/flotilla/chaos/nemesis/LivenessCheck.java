@@ -169,7 +169,8 @@ public final class LivenessCheck {
     return false;
   }
 
-  private boolean awaitLoaded(int node, List<LocalStatusResponse> into) {
+  /** Waits until the node has opened its replicas, and adds its status. False if it has not. */
+  boolean awaitLoaded(int node, List<LocalStatusResponse> into) {
     Cluster cluster = context.cluster();
     MembershipFaults.pollUntil(
         Cluster.HEALTH_TIMEOUT,

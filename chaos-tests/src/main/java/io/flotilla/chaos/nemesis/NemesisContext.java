@@ -1,10 +1,12 @@
 package io.flotilla.chaos.nemesis;
 
+import io.flotilla.chaos.check.OverloadTargets;
 import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.NodeContainers;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.witness.Transcript;
 import io.flotilla.chaos.workload.RawClient;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -96,11 +98,16 @@ public final class NemesisContext {
   /** Like {@link #clientOf}, but at the plain port if the workloads use it. */
   RawClient workloadClientOf(int node, Duration timeout) {
     return new RawClient(
-        List.of((plain ? cluster.plainClients() : cluster.clients()).get(node)),
+        List.of(workloadAddresses().get(node)),
         plain ? OptionalInt.of(0) : OptionalInt.empty(),
         timeout,
         new Random(0),
         transcript);
+  }
+
+  /** The address of each node that the workloads use. */
+  List<InetSocketAddress> workloadAddresses() {
+    return plain ? cluster.plainClients() : cluster.clients();
   }
 
   /** Records whether the next faults are injected together, so that a quorum may be affected. */
@@ -133,6 +140,12 @@ public final class NemesisContext {
 
   void violation(String description) {
     violations.accept(description);
+  }
+
+  /** Reports the targets that a fault has missed, and returns its description with the figures. */
+  String report(String fault, OverloadTargets.Findings findings) {
+    findings.violations().forEach(missed -> violation("OVERLOAD: " + fault + ": " + missed));
+    return fault + ": " + findings.figures();
   }
 
   /** Allows this node's process to exit until the same fault restarts it. */

@@ -149,6 +149,20 @@ final class PeerNetworkTest {
   }
 
   @Test
+  void connectionsShareALimitedLinkUntilItIsHealed() {
+    Direction limited = new Direction(0, 1);
+    network.limitBandwidth(1, 1000);
+
+    assertThat(network.transmit(limited, 500, 0)).isEqualTo(Duration.ofMillis(500));
+    assertThat(network.transmit(limited, 10, 100_000_000)).isEqualTo(Duration.ofMillis(410));
+    assertThat(network.transmit(limited, 10, 900_000_000)).isEqualTo(Duration.ofMillis(10));
+    assertThat(network.transmit(new Direction(1, 0), 10, 0)).isEqualTo(Duration.ofMillis(10));
+    assertThat(network.transmit(new Direction(0, 2), 10, 0)).isZero();
+    network.heal();
+    assertThat(network.transmit(limited, 10, 0)).isZero();
+  }
+
+  @Test
   void roundTripPersistsThroughAPartitionAndItsHealing() throws IOException {
     Duration roundTrip = Duration.ofMillis(100);
     network.setRoundTrip(roundTrip);

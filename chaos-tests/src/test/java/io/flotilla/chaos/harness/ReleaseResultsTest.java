@@ -94,13 +94,13 @@ final class ReleaseResultsTest {
   }
 
   @Test
-  void releaseRunsAreValidPlansForAnHourOfAllFaults() {
+  void releaseRunsAreValidPlansForAllFaults() {
     Set<String> faults = new HashSet<>(Set.of("disk-full"));
     ReleaseRun.ALL.forEach(run -> faults.addAll(run.plan(run.time(), 1).faults()));
 
     assertThat(faults).isEqualTo(Faults.all().keySet());
     assertThat(ReleaseRun.ALL.stream().mapToLong(run -> run.time().toMinutes()).sum())
-        .isEqualTo(60);
+        .isEqualTo(67);
   }
 
   @Test
@@ -108,13 +108,13 @@ final class ReleaseResultsTest {
     publish();
 
     assertThat(Files.readString(root.resolve("README.md")))
-        .contains("On version 9.9.9, 60 minutes", "with 7 faults of 1 kinds found\nno lost");
+        .contains("On version 9.9.9, 67 minutes", "with 9 faults of 1 kinds found\nno lost");
     assertThat(Files.readString(root.resolve("docs/chaos.md")))
         .contains(
-            "tested on 2030-01-07 with 2 CPUs, Test:\nno lost write",
+            "tested on 2030-01-09 with 2 CPUs, Test:\nno lost write",
             "Faults not reached: `stop`, ",
             "| `archive` | 240 | 5,000 | 40 | 3 | 1 | 0 |",
-            "| `kill` | 4.0 | 7.0 |");
+            "| `kill` | 5.0 | 9.0 |");
     assertPagesMatchResults(root);
   }
 
@@ -171,14 +171,14 @@ final class ReleaseResultsTest {
   @Test
   void shortRunIsRefused() {
     reports.add(report(LAST, LAST.time().minusSeconds(1), TESTBED));
-    assertRefused("chaos-8.json is too short, with 239 of 240 s");
+    assertRefused("chaos-10.json is too short, with 239 of 240 s");
   }
 
   @Test
   void runWithOtherOptionsIsRefused() {
     String command = LAST.plan(LAST.time(), ++seed).command() + " --liveness-limit 60";
     reports.add(report(command, LAST.time(), TESTBED));
-    assertRefused("chaos-8.json is not a release run");
+    assertRefused("chaos-10.json is not a release run");
   }
 
   @Test
@@ -197,8 +197,8 @@ final class ReleaseResultsTest {
   void summaryAddsUpTheReports() {
     assertThat(Summary.of(reports))
         .contains(
-            "7 runs, 63 minutes; operations: 35000 ok",
-            "| `kill` | 7 | 7 | 4000 | 7000 | 7000 |",
-            "| `set` | 35000 | 280 | 21 |");
+            "9 runs, 71 minutes; operations: 45000 ok",
+            "| `kill` | 9 | 9 | 5000 | 9000 | 9000 |",
+            "| `set` | 45000 | 360 | 27 |");
   }
 }
