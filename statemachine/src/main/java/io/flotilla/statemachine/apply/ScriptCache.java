@@ -2,8 +2,6 @@ package io.flotilla.statemachine.apply;
 
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.proto.snapshot.ShardHead;
-import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.reply.Reply;
 import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
@@ -11,6 +9,7 @@ import java.util.LinkedHashSet;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,11 +46,6 @@ final class ScriptCache implements SnapshotHeaderSection {
   /** The least {@link #limit}. It holds two scripts of the maximum size. */
   private static final long MIN_LIMIT_BYTES = 1 << 20;
 
-  private static final Reply.Error NO_ROOM =
-      Reply.error(
-          "OOM command not allowed: the loaded scripts fill the memory that is free for them now"
-              + " (-Xmx); SCRIPT FLUSH removes them");
-
   /** Not replicated. */
   final LocalScripts local = new LocalScripts();
 
@@ -81,13 +75,6 @@ final class ScriptCache implements SnapshotHeaderSection {
     return limitBytes > 0 && limitBytes < MAX_SOURCE_BYTES;
   }
 
-  /** Throws if the limit has no room for this loaded script, because it evicts none of them. */
-  void checkRoomToLoad(Script script) {
-    if (isLimited() && !isLoaded(script) && loadedBytes + script.text().length > limitBytes) {
-      throw new CommandException(NO_ROOM);
-    }
-  }
-
   /** Returns the script with this lowercase SHA1, or null. */
   @Nullable Script find(String sha1) {
     return scripts.get(sha1);
@@ -112,9 +99,13 @@ final class ScriptCache implements SnapshotHeaderSection {
     }
   }
 
-  /** Records that SCRIPT LOAD has named this cached script. */
+  /** Records that SCRIPT LOAD has named this cached script. Above the limit, it replaces others. */
   void markLoaded(Script script) {
+    long maxBytes = isLimited() ? Math.max(limitBytes, loadedBytes) : Long.MAX_VALUE;
     loadedBytes += loaded.add(script.sha1()) ? script.text().length : 0;
+    while (loadedBytes > maxBytes && loaded.size() > 1) {
+      evictFirst(this::isLoaded);
+    }
   }
 
   boolean isLoaded(Script script) {
@@ -136,25 +127,22 @@ final class ScriptCache implements SnapshotHeaderSection {
       local.remove(script.sha1());
       bytes += script.text().length;
       while (scripts.size() > MAX_SCRIPTS || (bytes > MAX_SOURCE_BYTES && scripts.size() > 1)) {
-        evict(
+        boolean keepsLoaded =
             scripts.size() - loaded.size() > MIN_EVAL_SCRIPTS
-                || bytes - loadedBytes > MAX_SOURCE_BYTES / 2);
+                || bytes - loadedBytes > MAX_SOURCE_BYTES / 2;
+        evictFirst(each -> !keepsLoaded || !isLoaded(each));
       }
       while (isLimited()
           && bytes - loadedBytes > limitBytes
           && scripts.size() - loaded.size() > 1) {
-        evict(true);
+        evictFirst(each -> !isLoaded(each));
       }
     }
     trimCode(scripts.size());
   }
 
-  private void evict(boolean keepsLoaded) {
-    Script oldest =
-        scripts.values().stream()
-            .filter(each -> !keepsLoaded || !isLoaded(each))
-            .findFirst()
-            .orElseThrow();
+  private void evictFirst(Predicate<Script> condition) {
+    Script oldest = scripts.values().stream().filter(condition).findFirst().orElseThrow();
     scripts.remove(oldest.sha1());
     bytes -= oldest.text().length;
     loadedBytes -= loaded.remove(oldest.sha1()) ? oldest.text().length : 0;

@@ -68,7 +68,6 @@ final class ScriptService implements ScriptRunner {
   @Override
   public Reply load(ReadContext context, byte[] text) {
     Script script = findOrCreate(context, text);
-    cache.checkRoomToLoad(script);
     cache.use(script, compiled(context, script));
     if (context.featureLevel() >= FeatureLevel.SHARED_SCRIPTS) {
       cache.markLoaded(script);

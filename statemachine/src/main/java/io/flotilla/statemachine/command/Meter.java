@@ -39,6 +39,9 @@ public final class Meter {
   /** A discarded result is charged at most this fraction of the item's step limit. */
   private static final int DISCARD_STEPS_FRACTION = 8;
 
+  /** See {@link #checkFree}. */
+  private static final long FINISHING_BYTES = 64 << 10;
+
   /** Cap on any single amount, so that sums cannot overflow. */
   private static final long MAX_AMOUNT = 1L << 56;
 
@@ -109,9 +112,16 @@ public final class Meter {
     countStored(bytes);
   }
 
-  /** Checks that the heap is free for this many further stored bytes, without reserving them. */
+  /**
+   * Checks that the heap is free for this many further stored bytes, without reserving them. An
+   * item that has begun to add data may finish, so that a new key gets its TTL.
+   */
   public void checkFree(long bytes) {
-    if (bytes > 0 && grownBytes + pinnedBytes() + bytes > limits.freeBytes) {
+    checkFree(bytes, grownBytes > 0 ? FINISHING_BYTES : 0);
+  }
+
+  private void checkFree(long bytes, long extraBytes) {
+    if (bytes > 0 && grownBytes + pinnedBytes() + bytes - extraBytes > limits.freeBytes) {
       chargeRejection(bytes);
       throw new CommandException(OUT_OF_MEMORY);
     }
@@ -442,7 +452,7 @@ public final class Meter {
   }
 
   private void checkGrowth(long moreBytes) {
-    checkFree(moreBytes);
+    checkFree(moreBytes, 0);
     if (grownBytes + pinnedBytes() + moreBytes - argumentBytes > limits.growthBytes) {
       chargeRejection(moreBytes);
       throw new CommandException(

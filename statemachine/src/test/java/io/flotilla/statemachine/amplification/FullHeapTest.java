@@ -72,15 +72,34 @@ final class FullHeapTest {
   }
 
   @Test
-  void scriptCacheFollowsTheBudgetAndKeepsLoadedScripts() {
+  void transactionThatUsesUpTheHeapStillSetsItsTtl() {
+    for (int freeBytes = 0; freeBytes < 300; freeBytes++) {
+      String key = "{k}" + freeBytes;
+      shard.run("SET {k}other v");
+      shard.transaction(
+          new EntryBudget(freeBytes, PLENTY, PLENTY, PLENTY),
+          List.of("INCR " + key, "EXPIRE " + key + " 60"));
+      assertThat(shard.run("TTL " + key)).isIn(Reply.integer(-2), Reply.integer(60));
+    }
+    assertThat(shard.run("TTL {k}299")).isEqualTo(Reply.integer(60));
+  }
+
+  @Test
+  void largeValueCanGetALongerName() {
+    shard.run(EntryBudget.UNLIMITED, "SETRANGE {k}a 100000 v");
+    assertThat(shard.run(FULL, "RENAME {k}a {k}" + "b".repeat(100))).containsExactly(Reply.OK);
+  }
+
+  @Test
+  void scriptCacheFollowsTheBudgetAndKeepsTheLastLoadedScripts() {
     List<Reply> loads = IntStream.range(0, 20).mapToObj(i -> shard.run(FULL, load(i))).toList();
     IntStream.range(20, 100)
         .forEach(i -> assertThat(shard.run(FULL, eval(i))).isEqualTo(Reply.integer(i)));
 
     assertThat(shard.machine.scriptBytes()).isBetween(2_000_000L, 3L << 20);
-    assertThat(loads.subList(10, 20))
-        .allMatch(reply -> reply instanceof Reply.Error error && error.code().equals("OOM"));
-    for (int i = 0; i < 10; i++) {
+    assertThat(shard.run(FULL, "SCRIPT EXISTS " + Ascii.text(((Reply.Bulk) loads.get(9)).bytes())))
+        .containsExactly(Reply.array(Reply.ZERO));
+    for (int i = 10; i < 20; i++) {
       String sha1 = Ascii.text(((Reply.Bulk) loads.get(i)).bytes());
       assertThat(shard.run(FULL, "EVALSHA " + sha1 + " 0")).containsExactly(Reply.integer(i));
     }

@@ -16,6 +16,7 @@ import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.DatabaseArguments;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.KeySpec;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.WriteContext;
@@ -26,9 +27,11 @@ import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /** RENAME, COPY and MOVE: move or copy a value and its TTL to another key or database. */
 final class RenameCopyCommands {
+  private static final int NEGLIGIBLE_FRACTION = 64;
   private static final Reply.Error SAME_OBJECT =
       new Reply.Error("ERR source and destination objects are the same");
 
@@ -86,7 +89,12 @@ final class RenameCopyCommands {
   }
 
   private static void moveValue(WriteContext context, byte[] from, byte[] to) {
-    context.checkFree(context.exists(to) ? 0 : to.length - from.length);
+    if (context.featureLevel() >= FeatureLevel.CHECKED_GROWTH
+        && to.length > from.length
+        && !context.exists(to)
+        && !isNegligibleName(context.inspect(from), to)) {
+      context.checkFree(to.length - from.length);
+    }
     long expiresAtMillis = context.expiresAtMillis(from);
     Value value = context.take(from);
     if (value == null) {
@@ -100,6 +108,11 @@ final class RenameCopyCommands {
           context.notifyEvent(NotificationClass.GENERIC, "rename_from", from);
           context.notifyEvent(NotificationClass.GENERIC, "rename_to", to);
         });
+  }
+
+  /** An import renames each large value once it is complete, which must not fail. */
+  private static boolean isNegligibleName(@Nullable Value value, byte[] name) {
+    return value != null && name.length <= value.footprint() / NEGLIGIBLE_FRACTION;
   }
 
   private static Reply copy(WriteContext context, Arguments arguments) {
