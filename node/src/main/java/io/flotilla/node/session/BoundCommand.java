@@ -8,6 +8,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTrait;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -16,6 +17,8 @@ import org.jspecify.annotations.Nullable;
 /** A command with its dispatch attributes and statistics. */
 public final class BoundCommand {
   private static final long SMALL_REPLY_BYTES = 16 << 10;
+  private static final int MAX_HASHED_BYTES = 32;
+  private static final int FORMS = 61;
 
   private final Command command;
   private final @Nullable CommandRunner runner;
@@ -41,7 +44,7 @@ public final class BoundCommand {
   private final LongAdder failed = new LongAdder();
   private final LongAdder slow = new LongAdder();
 
-  /** Has a bit for each number of arguments with which a node command has had a large reply. */
+  /** Has a bit for each form with which a node command has had a large reply. */
   private final AtomicLong largeForms = new AtomicLong();
 
   BoundCommand(Command command, @Nullable CommandRunner runner, List<RequestGate> gates) {
@@ -87,11 +90,16 @@ public final class BoundCommand {
 
   /** Whether this request's reply is likely to be much larger than the request. */
   boolean expectsLargeReply(ClientRequest request) {
-    return (largeForms.get() & formOf(request)) != 0;
+    long forms = largeForms.get();
+    return forms != 0 && (forms & formOf(request)) != 0;
   }
 
+  /** Distinguishes {@code INFO memory} from {@code INFO everything}, apart from collisions. */
   private static long formOf(ClientRequest request) {
-    return 1L << Math.min(request.arguments().length, Long.SIZE - 1);
+    byte[][] argv = request.arguments();
+    byte[] last = argv[argv.length - 1];
+    int hash = argv.length + (last.length > MAX_HASHED_BYTES ? 0 : Arrays.hashCode(last));
+    return 1L << Math.floorMod(hash, FORMS);
   }
 
   /** The command. */

@@ -245,7 +245,7 @@ public final class ClientRequest implements ReplyCallback {
   public void holdsReplyBytes(long bytes) {
     entry().recordReply(this, bytes);
     if (reply == null) {
-      session.flow().add(this, bytes);
+      session.flow().hold(this, bytes);
     }
   }
 

@@ -166,7 +166,7 @@ final class CommandDispatcher {
       if (!session.pipelinedPublish().tryDefer(request)) {
         hold(request, Reason.IN_ORDER);
       }
-    } else if (expectsLargeReply(request) && !session.flow().hasCapacityForFirst()) {
+    } else if (expectsLargeReply(request) && !session.flow().hasCapacityForNext()) {
       hold(request, Reason.REPLY_MEMORY);
     } else {
       if (!entry.isExec()) { // EXEC does both itself, once it knows what it runs

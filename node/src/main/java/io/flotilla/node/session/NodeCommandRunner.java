@@ -78,6 +78,11 @@ final class NodeCommandRunner implements CommandRunner {
     }
 
     @Override
+    public void holdsReplyBytes(long bytes) {
+      queued.entry().recordReply(queued, bytes);
+    }
+
+    @Override
     public void recordTime() {
       queued.recordTime();
     }

@@ -59,9 +59,17 @@ final class ReplyFlowControl {
     return unsent < ReplyMemoryLimit.CONNECTION_BYTES ? ReplyCapacity.ANY : ReplyCapacity.NONE;
   }
 
-  /** Whether a reply of any size may be built now, if no earlier one is pending. */
-  boolean hasCapacityForFirst() {
-    return capacity(true) == ReplyCapacity.ANY;
+  /** Whether a reply of any size may be built for a request that is not queued yet. */
+  boolean hasCapacityForNext() {
+    return capacity(session.replyQueue().isEmpty()) == ReplyCapacity.ANY;
+  }
+
+  /** Counts memory that a node command holds until its reply is {@linkplain #written written}. */
+  void hold(ClientRequest request, long bytes) {
+    if (session.replyQueue().isFirst(request)) {
+      markFirst(request);
+    }
+    add(request, bytes);
   }
 
   /** The bytes of replies that are built but have not reached the connection. Thread-safe. */
@@ -89,9 +97,8 @@ final class ReplyFlowControl {
     }
   }
 
-  /** Counts memory for the request's reply until that is {@linkplain #written written}. */
   @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
-  synchronized void add(ClientRequest request, long deltaBytes) {
+  private synchronized void add(ClientRequest request, long deltaBytes) {
     if (closed) {
       return;
     }
