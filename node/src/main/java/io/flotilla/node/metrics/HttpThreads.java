@@ -24,7 +24,8 @@ final class HttpThreads implements Executor, AutoCloseable {
   /** A younger exchange keeps its thread, so that some complete during a burst. */
   private static final Duration MIN_AGE = Duration.ofMillis(500);
 
-  private final WorkQueue queue = new WorkQueue("http", MAX_RUNNING, MAX_QUEUED);
+  private final WorkQueue queue =
+      new WorkQueue("http", MAX_RUNNING, MAX_QUEUED).servesNewestFirstAfter(Duration.ofMillis(100));
 
   // Guarded by this.
   private final SequencedMap<Thread, Long> startNanos = new LinkedHashMap<>();

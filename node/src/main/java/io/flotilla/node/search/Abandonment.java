@@ -17,10 +17,12 @@ final class Abandonment implements SessionFeature, BooleanSupplier {
   static final Duration MIN_WAIT = Duration.ofMillis(200);
 
   private final LongSupplier nanoTime;
+  private final BooleanSupplier isDraining;
   private long startNanos;
   private volatile boolean isAbandoned;
 
-  Abandonment(LongSupplier nanoTime) {
+  Abandonment(LongSupplier nanoTime, BooleanSupplier isDraining) {
+    this.isDraining = isDraining;
     this.nanoTime = nanoTime;
   }
 
@@ -33,7 +35,8 @@ final class Abandonment implements SessionFeature, BooleanSupplier {
 
   @Override
   public void inputEnded() {
-    isAbandoned |= nanoTime.getAsLong() - startNanos >= MIN_WAIT.toNanos();
+    isAbandoned |=
+        !isDraining.getAsBoolean() && nanoTime.getAsLong() - startNanos >= MIN_WAIT.toNanos();
   }
 
   @Override

@@ -45,6 +45,9 @@ public final class NodeSearch implements CommandFeature {
   /** A client has at most one part per shard in the queue. */
   private static final int MAX_QUEUED_PARTS = 16_384;
 
+  /** Most of the default timeout, so that a load which the node can serve stays in order. */
+  private static final Duration OVERLOAD_WAIT = Duration.ofSeconds(3);
+
   final ResultMemory memory;
   final SearchCalls calls;
   final Cursors cursors;
@@ -87,9 +90,10 @@ public final class NodeSearch implements CommandFeature {
     LocalIndexes local = new LocalIndexes(catalog, shards, directory, disk);
     WorkQueue searchers =
         new WorkQueue(
-            "search",
-            SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors(),
-            MAX_QUEUED_PARTS);
+                "search",
+                SEARCHERS_PER_CORE * Runtime.getRuntime().availableProcessors(),
+                MAX_QUEUED_PARTS)
+            .servesNewestFirstAfter(OVERLOAD_WAIT);
     indexes = local;
     calls.serve(
         SearchCalls.Service.QUERY,

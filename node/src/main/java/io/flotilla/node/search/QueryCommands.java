@@ -100,7 +100,8 @@ final class QueryCommands {
               session.client().protocol() == Protocol.RESP3,
               session
                   .feature(
-                      Abandonment.class, unused -> new Abandonment(session.context()::nanoTime))
+                      Abandonment.class,
+                      unused -> new Abandonment(session.context()::nanoTime, session::isDraining))
                   .begin());
       long startNanos = session.context().nanoTime();
       new ClusterWideCommand(target(), argv -> work.apply(call))

@@ -725,6 +725,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return done;
   }
 
+  /** Whether the node, rather than the client, has ended its input. */
+  public boolean isDraining() {
+    return drained != null;
+  }
+
   private void notifyDrained() {
     if (drained != null) {
       drained.complete(true);

@@ -8,6 +8,7 @@ import io.flotilla.node.config.TlsMode;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.work.WorkQueue;
+import java.time.Duration;
 import java.time.InstantSource;
 import java.util.function.Function;
 import javax.net.ssl.SSLContext;
@@ -41,7 +42,8 @@ public final class NodeTls {
   }
 
   private static WorkQueue newQueue(String callers) {
-    return new WorkQueue("tls-" + callers, WorkQueue.halfOfCores(), MAX_QUEUED_HANDSHAKES);
+    return new WorkQueue("tls-" + callers, WorkQueue.halfOfCores(), MAX_QUEUED_HANDSHAKES)
+        .servesNewestFirstAfter(Duration.ofMillis(100));
   }
 
   /** Returns the TLS setup of the Redis client port. */

@@ -21,17 +21,12 @@ import org.jspecify.annotations.Nullable;
  * A bounded queue for one kind of work that clients start, on a bounded number of platform threads
  * (decision 0049).
  *
- * <p>Tasks run in arrival order until the oldest has waited for {@link #OVERLOAD_WAIT}. From then
- * on the newest runs first, because its client is the most likely to still wait (Maurer, "Fail at
- * Scale", 2015). In arrival order, clients that time out and retry would each be served just too
- * late. A full queue rejects its oldest task.
+ * <p>Tasks run in arrival order, unless the queue {@link #servesNewestFirstAfter} some wait. A full
+ * queue rejects its oldest task.
  *
  * <p>Thread-safe. Only {@link #call} blocks. Idle threads end, so a queue needs no closing.
  */
 public final class WorkQueue {
-  /** Far above a task's normal wait, and far below the timeouts of clients. */
-  static final Duration OVERLOAD_WAIT = Duration.ofMillis(100);
-
   private static final long IDLE_THREAD_SECONDS = 10;
 
   private record Task<T>(Supplier<T> work, CompletableFuture<T> result, long queuedNanos) {
@@ -49,6 +44,7 @@ public final class WorkQueue {
   private final SequencedMap<Future<?>, Task<?>> queued = new LinkedHashMap<>();
   private final SequencedMap<Future<?>, Task<?>> continuations = new LinkedHashMap<>();
   private int workers;
+  private long overloadNanos = Long.MAX_VALUE;
 
   /** Creates a queue whose threads are named after the work. */
   public WorkQueue(String name, int maxRunning, int capacity) {
@@ -71,6 +67,16 @@ public final class WorkQueue {
     this.capacity = capacity;
     this.threads = threads;
     this.nanoTime = nanoTime;
+  }
+
+  /**
+   * Runs the newest task first while the oldest has waited this long (Maurer, "Fail at Scale",
+   * 2015). In arrival order, clients that time out and retry would each be served just too late.
+   * Old tasks can then wait for as long as new ones arrive, so each must have a deadline.
+   */
+  public synchronized WorkQueue servesNewestFirstAfter(Duration wait) {
+    overloadNanos = wait.toNanos();
+    return this;
   }
 
   /** The threads for one kind of computation, which leave the other cores to the cluster. */
@@ -176,9 +182,7 @@ public final class WorkQueue {
       return null;
     }
     long waitedNanos = nanoTime.getAsLong() - oldest.getValue().queuedNanos;
-    return (waitedNanos < OVERLOAD_WAIT.toNanos()
-            ? queued.pollFirstEntry()
-            : queued.pollLastEntry())
+    return (waitedNanos < overloadNanos ? queued.pollFirstEntry() : queued.pollLastEntry())
         .getValue();
   }
 }

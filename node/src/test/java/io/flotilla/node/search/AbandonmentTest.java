@@ -7,7 +7,16 @@ import org.junit.jupiter.api.Test;
 /** A client that only ends its input still gets its results. */
 final class AbandonmentTest {
   private long nowNanos;
-  private final Abandonment search = new Abandonment(() -> nowNanos).begin();
+  private boolean isDraining;
+  private final Abandonment search = new Abandonment(() -> nowNanos, () -> isDraining).begin();
+
+  @Test
+  void stoppingNodeLetsTheSearchFinish() {
+    nowNanos += Abandonment.MIN_WAIT.toNanos();
+    isDraining = true;
+    search.inputEnded();
+    assertThat(search.getAsBoolean()).isFalse();
+  }
 
   @Test
   void inputThatEndsWithTheCommandAbandonsNothing() {

@@ -41,11 +41,20 @@ final class WorkQueueTest {
 
   @Test
   void overloadedQueueRunsContinuationsAndThenTheNewestTask() {
+    queue.servesNewestFirstAfter(Duration.ofSeconds(1));
     submit(3);
     var unused = queue.submitContinuation(() -> ran.add(9));
-    nowNanos += WorkQueue.OVERLOAD_WAIT.toNanos();
+    nowNanos += Duration.ofSeconds(1).toNanos();
     work();
     assertThat(ran).containsExactly(9, 2, 1, 0);
+  }
+
+  @Test
+  void tasksWithoutDeadlinesStayInOrderHoweverLongTheyWait() {
+    submit(3);
+    nowNanos += Duration.ofHours(1).toNanos();
+    work();
+    assertThat(ran).containsExactly(0, 1, 2);
   }
 
   @Test
@@ -80,7 +89,9 @@ final class WorkQueueTest {
   void everyResultIsInTimeWhileOverloadLasts() {
     long timeoutNanos = Duration.ofSeconds(2).toNanos();
     long taskNanos = Duration.ofMillis(5).toNanos();
-    WorkQueue large = new WorkQueue(1, 10_000, workers::add, () -> nowNanos);
+    WorkQueue large =
+        new WorkQueue(1, 10_000, workers::add, () -> nowNanos)
+            .servesNewestFirstAfter(Duration.ofMillis(100));
     List<Long> waitsNanos = new ArrayList<>();
     var clients =
         new Object() {
