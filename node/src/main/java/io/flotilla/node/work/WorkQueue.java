@@ -26,6 +26,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Thread-safe. Only {@link #call} blocks. Idle threads end, so a queue needs no closing.
  */
+@SuppressWarnings("UndefinedEquals") // its keys are its own futures, which compare by identity
 public final class WorkQueue {
   private static final long IDLE_THREAD_SECONDS = 10;
 

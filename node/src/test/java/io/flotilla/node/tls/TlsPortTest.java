@@ -19,7 +19,6 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import java.util.stream.Stream;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
@@ -167,15 +166,17 @@ final class TlsPortTest {
     Semaphore proceed = new Semaphore(0);
     duringHello = proceed::acquireUninterruptibly;
     EmbeddedChannel server = new Connection().server;
-    Consumer<EmbeddedChannel> end =
-        isClosedByNode ? EmbeddedChannel::close : each -> each.unsafe().close(each.voidPromise());
     Thread worker = Thread.ofPlatform().start(workers.remove());
     try {
       await().until(proceed::hasQueuedThreads);
       Assertions.assertTimeoutPreemptively(
           TestTimeouts.WAIT,
           () -> {
-            end.accept(server);
+            if (isClosedByNode) {
+              var unused = server.close();
+            } else {
+              server.unsafe().close(server.voidPromise());
+            }
             server.runPendingTasks();
           });
     } finally {
