@@ -707,7 +707,7 @@ public final class ConfigKeys {
               "snapshot.keep-for-followers",
               true,
               "Whether a leader keeps the log that an absent or slow follower lacks, up to the size"
-                  + " of the shard's snapshot and unless the disk is low.",
+                  + " of the shard's snapshot and a share of the heap, unless the disk is low.",
               "A follower that was away briefly then receives only the writes that it missed."));
 
   // Consistency checks

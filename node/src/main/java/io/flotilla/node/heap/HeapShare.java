@@ -11,6 +11,9 @@ public enum HeapShare {
   /** Ratis's index of the entries that are retained for the archive. */
   ARCHIVE_INDEX(Scope.NODE, 20),
 
+  /** Ratis's index of the entries that are retained for followers. */
+  FOLLOWER_INDEX(Scope.NODE, 32),
+
   /** The most that search indexing takes from the pool. It determines the largest document. */
   SEARCH_INDEXING(Scope.ITEM, 16),
 

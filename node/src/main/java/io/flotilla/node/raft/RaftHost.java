@@ -7,11 +7,14 @@ import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.raft.storage.GroupDirectories;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.GroupDiskUsage;
 import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.Quarantine;
+import io.flotilla.node.raft.storage.RetentionBudget;
 import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcAuthentication;
 import io.flotilla.node.raft.transport.LinkedTransport;
@@ -97,6 +100,7 @@ public final class RaftHost implements AutoCloseable {
   private final Set<GroupId> purging = ConcurrentHashMap.newKeySet();
   private final Halt halt;
   private final ReplayTurns turns;
+  private final RetentionBudget retentionBudget;
   private final RaftCounters counters = new RaftCounters();
   private final Map<GroupId, Replica> replicas = new ConcurrentHashMap<>();
   private final GroupDirectories directories;
@@ -139,6 +143,10 @@ public final class RaftHost implements AutoCloseable {
     this.settings = options.settings();
     this.machines = machines;
     this.turns = new ReplayTurns(machines.heap(), System::nanoTime);
+    this.retentionBudget =
+        new RetentionBudget(
+            new HeapPlan(machines.heap().heapBytes()).bytes(HeapShare.FOLLOWER_INDEX),
+            replicas.keySet());
     this.knownCommits = options.knownCommits();
     this.retainedFrom = options.retainedFrom();
     this.halt = halt;
@@ -291,6 +299,7 @@ public final class RaftHost implements AutoCloseable {
             eventLoop,
             counters,
             () -> retainedFrom.applyAsLong(group),
+            retentionBudget,
             halt);
     replicas.put(group, replica);
     return new RatisStateMachine(
@@ -595,7 +604,7 @@ public final class RaftHost implements AutoCloseable {
     return changes;
   }
 
-  /** While set, no log is retained for followers that are catching up. May block. */
+  /** While set, nothing is kept for followers or paused transfers. Call periodically; may block. */
   public void setLowOnDisk(boolean low) {
     replicas().forEach(replica -> replica.setLowOnDisk(low));
   }

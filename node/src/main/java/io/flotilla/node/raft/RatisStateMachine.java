@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.ReplicationHooks;
 import io.flotilla.node.raft.storage.GroupDirectory;
 import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.storage.StagedSnapshots;
 import io.flotilla.node.raft.transport.AppenderOwner;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
@@ -75,6 +76,7 @@ final class RatisStateMachine extends BaseStateMachine
         SharedLogWriter.Provider,
         LeaderCompleteness.Source,
         StateFiles.Provider,
+        StagedSnapshots.Provider,
         AppenderOwner {
   /** How much of the committed log may wait for the replica's loop. */
   private static final long MAX_QUEUED_BYTES = 4L << 20;
@@ -137,6 +139,11 @@ final class RatisStateMachine extends BaseStateMachine
   @Override
   public SnapshotTransfers snapshotTransfers() {
     return replica.snapshotTransfers();
+  }
+
+  @Override
+  public StagedSnapshots stagedSnapshots() {
+    return replica.stagedSnapshots();
   }
 
   @Override

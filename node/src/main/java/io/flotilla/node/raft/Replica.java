@@ -11,7 +11,9 @@ import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.node.raft.storage.LogRetention;
+import io.flotilla.node.raft.storage.RetentionBudget;
 import io.flotilla.node.raft.storage.SnapshotFiles;
+import io.flotilla.node.raft.storage.StagedSnapshots;
 import io.flotilla.node.raft.transport.BootstrappingMembers;
 import io.flotilla.node.raft.transport.DeferredFollowers;
 import io.flotilla.node.raft.transport.FollowerSelector;
@@ -116,6 +118,8 @@ final class Replica implements ShardLog {
   private final long snapshotLogBytes;
   private final boolean keepForFollowers;
   private final SnapshotTransfers snapshotTransfers = new SnapshotTransfers(System::nanoTime);
+  private final StagedSnapshots stagedSnapshots;
+  private final RetentionBudget retentionBudget;
   private volatile boolean lowOnDisk;
 
   /** The first index that the archive needs, now and at the last purge. */
@@ -167,8 +171,11 @@ final class Replica implements ShardLog {
       @Nullable RaftEventLoop eventLoop,
       RaftCounters counters,
       LongSupplier retention,
+      RetentionBudget retentionBudget,
       Halt halt) {
     this.retention = retention;
+    this.retentionBudget = retentionBudget;
+    this.stagedSnapshots = new StagedSnapshots(files.incomingDirectory());
     this.group = group;
     this.self = self;
     this.requests = requests;
@@ -824,9 +831,13 @@ final class Replica implements ShardLog {
     return snapshotTransfers;
   }
 
+  StagedSnapshots stagedSnapshots() {
+    return stagedSnapshots;
+  }
+
   /** The indexes of the snapshots to keep for followers. */
   Set<Long> snapshotsBeingSent() {
-    return lowOnDisk ? Set.of() : snapshotTransfers.snapshotIndexes();
+    return snapshotTransfers.snapshotIndexes();
   }
 
   /** Returns the last index to purge, given what the archive and the followers need. */
@@ -845,6 +856,7 @@ final class Replica implements ShardLog {
   /** See {@link LogRetention}. */
   private long purgeLimitOfFollowers(Path logDirectory, long snapshotIndex) {
     if (lowOnDisk) {
+      retentionBudget.release(group);
       return snapshotIndex;
     }
     long snapshotBytes = snapshots.files().latestBytes();
@@ -853,13 +865,20 @@ final class Replica implements ShardLog {
             ? appenders.values().stream().map(LinkedAppender::followerLastIndex).toList()
             : List.of();
     long limit =
-        Math.min(
+        retentionBudget.reserve(
+            group,
+            snapshotIndex,
             LogRetention.purgeLimit(
                 logDirectory,
                 snapshotIndex,
                 snapshotTransfers.firstIndexes(),
                 Math.max(snapshotLogBytes, snapshotBytes)),
-            LogRetention.purgeLimitForLagging(logDirectory, snapshotIndex, lagging, snapshotBytes));
+            LogRetention.purgeLimitForLagging(
+                logDirectory,
+                snapshotIndex,
+                lagging,
+                snapshotBytes,
+                retentionBudget.maxLaggingEntries()));
     retainedUpTo = limit < snapshotIndex ? snapshotIndex : -1;
     return limit;
   }
@@ -867,17 +886,26 @@ final class Replica implements ShardLog {
   /** Purges retained entries at once, because a shard that rejects writes takes no snapshot. */
   void setLowOnDisk(boolean low) {
     lowOnDisk = low;
+    boolean hasObsoleteFiles = snapshotTransfers.setLowOnDisk(low);
     RaftServer.Division d = division;
+    if (!low || d == null || isClosing()) {
+      return;
+    }
     long index = retainedUpTo;
-    if (low
-        && index >= 0
-        && index <= snapshots.files().latestIndex()
-        && d != null
-        && !isClosing()) {
+    if (index >= 0 && index <= snapshots.files().latestIndex()) {
       retainedUpTo = -1;
+      retentionBudget.release(group);
       var unused =
           d.getRaftLog().purge(Math.min(index, retention.getAsLong() - 1)); // Ratis logs a failure.
+      hasObsoleteFiles = true;
+    }
+    if (hasObsoleteFiles) {
       snapshots.reporter().deleteObsolete(this);
+    }
+    try {
+      stagedSnapshots.removeIdle();
+    } catch (IOException e) {
+      log.warn("cannot delete partly received snapshots: group={}", group, e);
     }
   }
 

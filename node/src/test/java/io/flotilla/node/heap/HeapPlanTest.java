@@ -19,7 +19,7 @@ final class HeapPlanTest {
 
   /** These are outside the pool. Run MemoryRuleTest before you raise the sums. */
   @ParameterizedTest
-  @CsvSource({"512, 9", "8192, 8"})
+  @CsvSource({"512, 12", "8192, 11"})
   void worstCaseSum(long heapMebibytes, long percent) {
     HeapPlan plan = new HeapPlan(heapMebibytes << 20);
     long sum = 0;
@@ -68,6 +68,7 @@ final class HeapPlanTest {
       case COMMAND_CHUNKS -> "Chunks of large commands, before shards take turns";
       case LOG_BLOCK_POOL -> "Free log buffers";
       case ARCHIVE_INDEX -> "Index of the archive's backlog";
+      case FOLLOWER_INDEX -> "Index of the log that is kept for followers";
       case SEARCH_INDEXING -> "Indexing for search, within the pool";
       case EFFECTS -> "The writes of one request across shards";
       case FORWARDED_REPLY -> "The reply to one forwarded read";

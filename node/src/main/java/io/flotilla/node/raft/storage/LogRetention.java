@@ -52,13 +52,19 @@ public final class LogRetention {
   /**
    * Returns the last index to purge, so that each follower gets the log if that is no larger than
    * the snapshot. Lists the directory only if a follower may lag.
+   *
+   * @param maxEntries the most entries to retain up to the snapshot's index
    */
   public static long purgeLimitForLagging(
-      Path log, long snapshotIndex, List<LastIndex> followers, long snapshotBytes) {
+      Path log,
+      long snapshotIndex,
+      List<LastIndex> followers,
+      long snapshotBytes,
+      long maxEntries) {
     if (followers.stream().allMatch(follower -> follower.min > snapshotIndex)) {
       return snapshotIndex;
     }
-    long oldest = oldestIndexWithin(log, snapshotBytes);
+    long oldest = Math.max(oldestIndexWithin(log, snapshotBytes), snapshotIndex + 1 - maxEntries);
     return followers.stream()
         .filter(follower -> follower.max >= oldest)
         .mapToLong(follower -> Math.max(follower.min, oldest) - 1)

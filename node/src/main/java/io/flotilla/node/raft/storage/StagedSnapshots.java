@@ -10,11 +10,15 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.SequencedMap;
 import java.util.UUID;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.function.Predicate;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The snapshots that a follower has partly received, each in its own subdirectory of Ratis's
@@ -24,14 +28,17 @@ import java.util.regex.Pattern;
  * kept: leaders that alternate each resume their own. A file only grows, and without gaps. A
  * restart deletes them all.
  *
- * <p>One thread at a time.
+ * <p>One thread at a time, except for {@link #removeIdle}.
  */
 public final class StagedSnapshots {
   /** The other voters of a group of five. */
   static final int MAX_SENDERS = 4;
 
   /** One fsync of the whole file would delay the logs of all groups on this disk. */
-  private static final long FSYNC_INTERVAL_BYTES = 4 << 20;
+  static final long FSYNC_INTERVAL_BYTES = 4 << 20;
+
+  /** A transfer counts as running for this long after a chunk. */
+  static final long IDLE_NANOS = TimeUnit.MINUTES.toNanos(5);
 
   /** Ratis installs the subdirectory that has this prefix before the request's id. */
   private static final String PREFIX = "snapshot-";
@@ -51,8 +58,14 @@ public final class StagedSnapshots {
     }
   }
 
+  /** A replica's state machine may implement this. */
+  public interface Provider {
+    StagedSnapshots stagedSnapshots();
+  }
+
   private static final class Partial {
     final Id id;
+    long totalBytes;
     long bytes;
     long syncedBytes;
     boolean verified;
@@ -63,24 +76,41 @@ public final class StagedSnapshots {
   }
 
   private final Path directory;
+  private final LongSupplier usableBytes;
+  private final LongSupplier clock;
 
   /** In the order of their senders' latest attempts. Senders of equal files share one. */
   private final SequencedMap<String, Partial> bySender = new LinkedHashMap<>();
 
+  /** The file of the latest chunk, and that chunk's time. */
+  private @Nullable Id current;
+
+  private long chunkNanos;
+
+  /** Whether the latest chunk was the last, so that Ratis may be installing the file. */
+  private boolean ended;
+
   public StagedSnapshots(Path directory) {
+    this(directory, directory.toFile()::getUsableSpace, System::nanoTime);
+  }
+
+  StagedSnapshots(Path directory, LongSupplier usableBytes, LongSupplier clock) {
     this.directory = directory;
+    this.usableBytes = usableBytes;
+    this.clock = clock;
   }
 
   /** Begins or resumes a sender's transfer, and deletes the files that no sender will resume. */
-  public void begin(String sender, Id id, long totalBytes) throws IOException {
+  public synchronized void begin(String sender, Id id, long totalBytes) throws IOException {
     Partial partial =
         bySender.values().stream()
             .filter(each -> each.id.equals(id) && Files.exists(fileOf(id)))
             .findAny()
             .orElseGet(() -> new Partial(id));
     DurableFiles.createDirectory(directory);
-    long missingBytes = totalBytes - partial.bytes;
-    boolean isDiskLow = Files.getFileStore(directory).getUsableSpace() / 2 < missingBytes;
+    partial.totalBytes = totalBytes;
+    markCurrent(id, false);
+    boolean isDiskLow = isDiskLowFor(partial);
     bySender.values().removeIf(each -> each.id.equals(id) ? !each.equals(partial) : isDiskLow);
     bySender.putLast(sender, partial);
     if (bySender.size() > MAX_SENDERS) {
@@ -99,8 +129,9 @@ public final class StagedSnapshots {
    * @throws IOException if the chunk would leave a gap; or if it cannot be written, which discards
    *     the file
    */
-  public long write(Id id, long offset, ByteBuffer data) throws IOException {
+  public synchronized long write(Id id, long offset, ByteBuffer data) throws IOException {
     Partial partial = find(id);
+    markCurrent(id, false);
     if (offset < 0 || offset > partial.bytes) {
       throw new IOException(
           "a snapshot chunk begins at byte " + offset + " instead of " + partial.bytes);
@@ -117,6 +148,9 @@ public final class StagedSnapshots {
       if (partial.bytes - partial.syncedBytes >= FSYNC_INTERVAL_BYTES) {
         file.force(false);
         partial.syncedBytes = partial.bytes;
+        if (isDiskLowFor(partial)) {
+          removeIdle(); // Other groups' transfers use the same disk.
+        }
       }
     } catch (IOException e) {
       discard(id);
@@ -131,6 +165,7 @@ public final class StagedSnapshots {
    * @throws IOException if it is incomplete or damaged, which discards it
    */
   public void verify(Id id) throws IOException {
+    markCurrent(id, true);
     Partial partial = find(id);
     try {
       if (!partial.verified || Files.size(fileOf(id)) != partial.bytes) {
@@ -144,8 +179,19 @@ public final class StagedSnapshots {
     }
   }
 
+  /** Deletes all files but that of a running transfer. Any thread may call this. */
+  public synchronized void removeIdle() throws IOException {
+    boolean isRunning = ended || clock.getAsLong() - chunkNanos <= IDLE_NANOS;
+    for (Partial each : List.copyOf(bySender.values())) {
+      if (!isRunning || !each.id.equals(current)) {
+        bySender.values().remove(each);
+        remove(directory, directoryOf(each.id)::equals);
+      }
+    }
+  }
+
   /** Deletes all files. */
-  public void clear() throws IOException {
+  public synchronized void clear() throws IOException {
     bySender.clear();
     removeUnused();
   }
@@ -163,14 +209,24 @@ public final class StagedSnapshots {
         });
   }
 
-  private Partial find(Id id) throws IOException {
+  private synchronized void markCurrent(Id id, boolean isLastChunk) {
+    current = id;
+    chunkNanos = clock.getAsLong();
+    ended = isLastChunk;
+  }
+
+  private boolean isDiskLowFor(Partial partial) {
+    return usableBytes.getAsLong() / 2 < partial.totalBytes - partial.bytes;
+  }
+
+  private synchronized Partial find(Id id) throws IOException {
     return bySender.values().stream()
         .filter(each -> each.id.equals(id))
         .findAny()
         .orElseThrow(() -> new IOException("the snapshot's earlier chunks were discarded"));
   }
 
-  private void discard(Id id) throws IOException {
+  private synchronized void discard(Id id) throws IOException {
     bySender.values().removeIf(each -> each.id.equals(id));
     removeUnused();
   }

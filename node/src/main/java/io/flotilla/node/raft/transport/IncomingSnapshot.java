@@ -3,7 +3,6 @@ package io.flotilla.node.raft.transport;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.storage.StagedSnapshots;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -17,6 +16,7 @@ import org.apache.ratis.proto.RaftProtos.RaftRpcReplyProto;
 import org.apache.ratis.proto.RaftProtos.RaftRpcRequestProto;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.protocol.RaftServerProtocol;
+import org.apache.ratis.statemachine.StateMachine;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -173,8 +173,11 @@ final class IncomingSnapshot {
       throw new IOException("the replica is closed");
     }
     if (staged == null) {
-      Path directory = replica.getStateMachine().getStateMachineStorage().getTmpDir().toPath();
-      staged = new StagedSnapshots(directory);
+      StateMachine machine = replica.getStateMachine();
+      staged =
+          machine instanceof StagedSnapshots.Provider provider
+              ? provider.stagedSnapshots()
+              : new StagedSnapshots(machine.getStateMachineStorage().getTmpDir().toPath());
     }
     return staged;
   }

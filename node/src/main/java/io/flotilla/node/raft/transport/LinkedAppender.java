@@ -770,7 +770,11 @@ public final class LinkedAppender extends LogAppenderBase {
       }
       failed(transfer, Causes.rootOf(e));
     } catch (IOException e) {
-      suspectOwnFiles(e);
+      if (transfers.isKept(snapshot, getServer().getStateMachine().getLatestSnapshot())) {
+        suspectOwnFiles(e);
+      } else {
+        log.debug("{}: the snapshot was deleted while it was read, so the latest follows", this);
+      }
     } finally {
       synchronized (lock) {
         installing = false;

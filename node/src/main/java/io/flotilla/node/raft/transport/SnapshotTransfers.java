@@ -32,6 +32,9 @@ public final class SnapshotTransfers {
   private final Map<NodeId, Transfer> transfers = new ConcurrentHashMap<>();
   private final LongSupplier clock;
 
+  /** Guarded by this object's monitor. */
+  private boolean lowOnDisk;
+
   public SnapshotTransfers(LongSupplier clock) {
     this.clock = clock;
   }
@@ -51,8 +54,27 @@ public final class SnapshotTransfers {
   }
 
   /** Records that the follower has accepted a chunk. */
-  void onChunkAccepted(NodeId follower, SnapshotInfo snapshot) {
-    transfers.put(follower, new Transfer(snapshot, snapshot.getIndex(), clock.getAsLong()));
+  synchronized void onChunkAccepted(NodeId follower, SnapshotInfo snapshot) {
+    if (!lowOnDisk) {
+      transfers.put(follower, new Transfer(snapshot, snapshot.getIndex(), clock.getAsLong()));
+    }
+  }
+
+  /** While set, no transfer is recorded. Returns whether the disk has just become low. */
+  public synchronized boolean setLowOnDisk(boolean low) {
+    boolean becameLow = low && !lowOnDisk;
+    lowOnDisk = low;
+    if (becameLow) {
+      transfers.clear();
+    }
+    return becameLow;
+  }
+
+  /** Whether the replica keeps this snapshot's file, so that a failure to read it is damage. */
+  boolean isKept(SnapshotInfo snapshot, @Nullable SnapshotInfo latest) {
+    return latest == null
+        || snapshot.getIndex() >= latest.getIndex()
+        || snapshotIndexes().contains(snapshot.getIndex());
   }
 
   /** Records that the follower has everything up to this index. */

@@ -22,10 +22,12 @@ final class StagedSnapshotsTest {
   private final Random random = new Random(TestSeed.get());
   @TempDir Path dir;
   private StagedSnapshots staged;
+  private long usableBytes = 1L << 30;
+  private long nowNanos;
 
   @BeforeEach
   void open() {
-    staged = new StagedSnapshots(dir.resolve("tmp"));
+    staged = new StagedSnapshots(dir.resolve("tmp"), () -> usableBytes, () -> nowNanos);
   }
 
   /** The files have the same position and length; chunks overlap, and transfers alternate. */
@@ -94,6 +96,47 @@ final class StagedSnapshotsTest {
     StagedSnapshots.removeUpTo(dir.resolve("tmp"), 100);
     assertThat(dir.resolve("tmp")).isEmptyDirectory();
     assertThat(begin("a", ID)).isZero();
+  }
+
+  @Test
+  void diskThatFillsDuringATransferLosesTheOtherSendersFiles() throws IOException {
+    int chunkBytes = (int) StagedSnapshots.FSYNC_INTERVAL_BYTES;
+    begin("a", new Id(POSITION, "other"));
+    staged.begin("b", ID, 3L * chunkBytes);
+    long offset = staged.write(ID, 0, ByteBuffer.allocate(chunkBytes));
+    assertThat(DurableFiles.list(dir.resolve("tmp"))).hasSize(2);
+
+    usableBytes = chunkBytes;
+    offset = staged.write(ID, offset, ByteBuffer.allocate(chunkBytes));
+    assertThat(DurableFiles.list(dir.resolve("tmp"))).hasSize(1);
+    assertThat(begin("b", ID)).isEqualTo(offset);
+  }
+
+  @Test
+  void lowDiskKeepsOnlyTheFileOfARunningTransfer() throws IOException {
+    begin("a", new Id(POSITION, "other"));
+    begin("b", ID);
+    nowNanos += StagedSnapshots.IDLE_NANOS;
+    staged.write(ID, 0, ByteBuffer.allocate(10));
+    nowNanos += StagedSnapshots.IDLE_NANOS;
+    staged.removeIdle();
+    assertThat(DurableFiles.list(dir.resolve("tmp")))
+        .containsExactly(dir.resolve("tmp/snapshot-" + ID.name()));
+
+    nowNanos++;
+    staged.removeIdle();
+    assertThat(dir.resolve("tmp")).isEmptyDirectory();
+    assertThat(begin("b", ID)).isZero();
+  }
+
+  @Test
+  void lowDiskKeepsAFileThatAwaitsInstallation() throws IOException {
+    begin("a", ID);
+    staged.write(ID, 0, ByteBuffer.wrap(randomFile()));
+    staged.verify(ID);
+    nowNanos += 2 * StagedSnapshots.IDLE_NANOS;
+    staged.removeIdle();
+    assertThat(dir.resolve("tmp")).isNotEmptyDirectory();
   }
 
   /** Returns the offset at which the sender continues. */

@@ -34,6 +34,24 @@ final class SnapshotTransfersTest {
   }
 
   @Test
+  void lowDiskReleasesTheFileOfARunningTransfer() {
+    transfers.onChunkAccepted(FOLLOWER, begun);
+    assertThat(transfers.isKept(begun, latest)).isTrue();
+
+    assertThat(transfers.setLowOnDisk(true)).isTrue();
+    assertThat(transfers.setLowOnDisk(true)).isFalse();
+    transfers.onChunkAccepted(FOLLOWER, begun);
+    assertThat(transfers.snapshotIndexes()).isEmpty();
+    assertThat(transfers.choose(FOLLOWER, latest, index -> true)).isSameAs(latest);
+    assertThat(transfers.isKept(begun, latest)).isFalse();
+    assertThat(transfers.isKept(latest, latest)).isTrue();
+
+    assertThat(transfers.setLowOnDisk(false)).isFalse();
+    transfers.onChunkAccepted(FOLLOWER, latest);
+    assertThat(transfers.snapshotIndexes()).containsExactly(20L);
+  }
+
+  @Test
   void transferWithoutProgressExpires() {
     transfers.onChunkAccepted(FOLLOWER, begun);
     nowNanos += SnapshotTransfers.EXPIRY_NANOS;
