@@ -24,7 +24,6 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
-import java.util.stream.Stream;
 
 /** Runs one {@link MemoryEpisode} on a new cluster. */
 final class EpisodeRunner {
@@ -85,8 +84,7 @@ final class EpisodeRunner {
     base = census(0);
     assertThat(base.uses())
         .as("the uses of the pool, each of which needs a UseLoad")
-        .containsExactlyInAnyOrderElementsOf(
-            Stream.of(UseLoad.values()).map(UseLoad::name).toList());
+        .containsExactlyInAnyOrderElementsOf(UseLoad.coveredUses());
   }
 
   /** Fails if a node exceeds its reservations, exits, does not restart or loses a write. */

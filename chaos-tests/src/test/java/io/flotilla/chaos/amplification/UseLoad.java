@@ -8,6 +8,7 @@ import io.flotilla.chaos.amplification.MemoryEpisode.Load;
 import io.flotilla.chaos.amplification.MemoryEpisode.Pace;
 import io.flotilla.chaos.amplification.MemoryEpisode.Phase;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * For each use of the memory pool, a load that fails the test if the use reserves nothing. {@link
@@ -37,6 +38,15 @@ enum UseLoad {
   INDEXING(Workload.SEARCH, 64 << 10, 3, Pace.PROMPT, PRESENT),
   SEARCH(Workload.SEARCH, 64 << 10, 30, Pace.PROMPT, PRESENT),
   APPLYING(Workload.OVERWRITE, 16 << 20, 9, Pace.PROMPT, NEEDED);
+
+  /** These clusters have no TLS. TlsPortTest checks the reservations of a port. */
+  private static final List<String> WITHOUT_LOAD =
+      List.of("HANDSHAKES", "PEER_HANDSHAKES", "ADMIN_HANDSHAKES");
+
+  /** The names of all uses that the tests cover. */
+  static List<String> coveredUses() {
+    return Stream.concat(Stream.of(values()).map(UseLoad::name), WITHOUT_LOAD.stream()).toList();
+  }
 
   /** What one of the checks under the load must show. */
   enum Evidence {
