@@ -61,7 +61,10 @@ enum UseLoad {
   }
 
   final Evidence evidence;
+
+  @SuppressWarnings("ImmutableEnumChecker") // a record of numbers and constants
   private final Load load;
+
   private final Event event;
 
   UseLoad(Workload workload, int bytes, int clients, Pace pace, Evidence evidence) {

@@ -298,7 +298,7 @@ class InboundRpcQueueTest {
                 .setTermIndex(TermIndexProto.newBuilder().setTerm(5).setIndex(100))
                 .addFileChunks(
                     FileChunkProto.newBuilder()
-                        .setOffset(number * half)
+                        .setOffset((long) number * half)
                         .setData(ByteString.copyFrom(FILE, number * half, half)))
                 .setDone(last))
         .build();
