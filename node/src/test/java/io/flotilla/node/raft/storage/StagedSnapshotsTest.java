@@ -4,7 +4,6 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatIOException;
 
 import io.flotilla.node.consensus.LogPosition;
-import io.flotilla.node.raft.storage.StagedSnapshots.Id;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -17,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 final class StagedSnapshotsTest {
   private static final LogPosition POSITION = new LogPosition(2, 100);
-  private static final Id ID = new Id(POSITION, "content");
+  private static final StagedSnapshots.Id ID = new StagedSnapshots.Id(POSITION, "content");
 
   private final Random random = new Random(TestSeed.get());
   @TempDir Path dir;
@@ -34,9 +33,11 @@ final class StagedSnapshotsTest {
   @Test
   void filesOfDifferentSendersAreNeverMixed() throws IOException {
     byte[][] files = {randomFile(), randomFile(), randomFile()};
-    Id[] ids = new Id[files.length];
+    StagedSnapshots.Id[] ids = new StagedSnapshots.Id[files.length];
     for (int i = 0; i < files.length; i++) {
-      ids[i] = new Id(POSITION, SnapshotFiles.fingerprint(Files.write(dir.resolve("f"), files[i])));
+      ids[i] =
+          new StagedSnapshots.Id(
+              POSITION, SnapshotFiles.fingerprint(Files.write(dir.resolve("f"), files[i])));
     }
     int[] received = new int[files.length];
     for (int step = 0; step < 400; step++) {
@@ -75,11 +76,11 @@ final class StagedSnapshotsTest {
   @Test
   void oneFileIsKeptForEachOfTheLatestSenders() throws IOException {
     for (int i = 0; i < 10; i++) {
-      begin("a", new Id(POSITION, "a" + i));
+      begin("a", new StagedSnapshots.Id(POSITION, "a" + i));
     }
     assertThat(DurableFiles.list(dir.resolve("tmp"))).hasSize(1);
     for (int i = 0; i < 10; i++) {
-      begin("sender " + i, new Id(POSITION, "b" + i));
+      begin("sender " + i, new StagedSnapshots.Id(POSITION, "b" + i));
     }
     assertThat(DurableFiles.list(dir.resolve("tmp"))).hasSize(StagedSnapshots.MAX_SENDERS);
 
@@ -101,7 +102,7 @@ final class StagedSnapshotsTest {
   @Test
   void diskThatFillsDuringATransferLosesTheOtherSendersFiles() throws IOException {
     int chunkBytes = (int) StagedSnapshots.FSYNC_INTERVAL_BYTES;
-    begin("a", new Id(POSITION, "other"));
+    begin("a", new StagedSnapshots.Id(POSITION, "other"));
     staged.begin("b", ID, 3L * chunkBytes);
     long offset = staged.write(ID, 0, ByteBuffer.allocate(chunkBytes));
     assertThat(DurableFiles.list(dir.resolve("tmp"))).hasSize(2);
@@ -114,7 +115,7 @@ final class StagedSnapshotsTest {
 
   @Test
   void lowDiskKeepsOnlyTheFileOfARunningTransfer() throws IOException {
-    begin("a", new Id(POSITION, "other"));
+    begin("a", new StagedSnapshots.Id(POSITION, "other"));
     begin("b", ID);
     nowNanos += StagedSnapshots.IDLE_NANOS;
     staged.write(ID, 0, ByteBuffer.allocate(10));
@@ -140,7 +141,7 @@ final class StagedSnapshotsTest {
   }
 
   /** Returns the offset at which the sender continues. */
-  private long begin(String sender, Id id) throws IOException {
+  private long begin(String sender, StagedSnapshots.Id id) throws IOException {
     staged.begin(sender, id, 1040);
     return staged.write(id, 0, ByteBuffer.allocate(0));
   }
