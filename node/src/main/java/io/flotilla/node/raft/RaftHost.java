@@ -7,6 +7,7 @@ import io.flotilla.node.consensus.KnownCommits;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ShardLog;
 import io.flotilla.node.consensus.ShardLoop;
+import io.flotilla.node.heap.HeapGauge;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.raft.storage.GroupDirectories;
@@ -142,11 +143,11 @@ public final class RaftHost implements AutoCloseable {
     this.self = options.self();
     this.settings = options.settings();
     this.machines = machines;
-    this.turns = new ReplayTurns(machines.heap(), System::nanoTime);
+    HeapGauge heap = machines.heap();
+    this.turns = new ReplayTurns(heap, System::nanoTime);
     this.retentionBudget =
         new RetentionBudget(
-            new HeapPlan(machines.heap().heapBytes()).bytes(HeapShare.FOLLOWER_INDEX),
-            replicas.keySet());
+            new HeapPlan(heap.heapBytes()).bytes(HeapShare.FOLLOWER_INDEX), replicas.keySet());
     this.knownCommits = options.knownCommits();
     this.retainedFrom = options.retainedFrom();
     this.halt = halt;

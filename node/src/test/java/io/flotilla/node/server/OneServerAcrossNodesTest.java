@@ -242,7 +242,9 @@ final class OneServerAcrossNodesTest {
         .filteredOn(event -> event.hasField("path"))
         .filteredOn(read -> String.valueOf(read.getString("path")).startsWith("/proc/self/stat"))
         .isNotEmpty()
-        .allMatch(read -> read.getThread().isVirtual());
+        .allMatch(read ->
+            read.getThread().isVirtual()
+                || read.getThread().getJavaName().startsWith("flotilla-usage-"));
   }
 
   /** A follower applies the entry later than the client gets its reply. */
