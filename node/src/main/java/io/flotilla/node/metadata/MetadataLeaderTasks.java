@@ -140,7 +140,8 @@ public final class MetadataLeaderTasks {
   }
 
   /**
-   * Returns an entry for the initial settings that are still missing, or null if there are none.
+   * Returns an entry for the initial settings that are still missing, or null if there are none. It
+   * fails if an operator changes a setting first.
    */
   static @Nullable MetadataEntry initialSettings(FormationPlan plan, MetadataState state) {
     List<PutSetting> missing =
@@ -160,7 +161,9 @@ public final class MetadataLeaderTasks {
         ? null
         : MetadataEntry.newBuilder()
             .setPutSetting(
-                missing.getFirst().toBuilder().addAllMore(missing.subList(1, missing.size())))
+                missing.getFirst().toBuilder()
+                    .setIfSettingsVersion(state.getSettingsVersion())
+                    .addAllMore(missing.subList(1, missing.size())))
             .build();
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.node.metadata;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -9,6 +10,7 @@ import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.MissingMember;
@@ -300,6 +302,26 @@ final class ClusterJoinTest {
     assertThat(MetadataLeaderTasks.initialSettings(plan, reset))
         .as("a reset is not undone")
         .isNull();
+  }
+
+  @Test
+  void initialSettingsDoNotOverwriteAnOperatorsChange() throws Exception {
+    featureLevel = FeatureLevel.NEWEST;
+    FormationPlan plan = start(1, 0).clusterJoin().init(List.of(admin(1)), 1, 0);
+    MetadataStateMachine machine = new MetadataStateMachine();
+    var formed =
+        machine.apply(1, MetadataEntry.newBuilder().setFormCluster(plan.getCluster()).build());
+    MetadataEntry initial =
+        requireNonNull(MetadataLeaderTasks.initialSettings(plan, machine.state()));
+    PutSetting change =
+        PutSetting.newBuilder().setName("flotilla-rebuild-after").setValue("7").build();
+
+    assertThat(
+            List.of(
+                formed, machine.apply(2, MetadataEntry.newBuilder().setPutSetting(change).build())))
+        .hasOnlyElementsOfType(ApplyResult.Applied.class);
+    assertThat(machine.apply(3, initial)).isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(machine.settings()).containsEntry(change.getName(), "7");
   }
 
   @Test

@@ -230,6 +230,9 @@ public final class FeatureLevel {
   /** From this level on, the size of the script cache follows the entries' budgets. */
   public static final int SIZED_SCRIPT_CACHE = 6;
 
+  /** From this level on, a new cluster's settings have a version, so each change can compare it. */
+  public static final int INITIAL_SETTINGS_VERSION = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 

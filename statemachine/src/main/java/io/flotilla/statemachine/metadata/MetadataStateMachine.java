@@ -212,6 +212,9 @@ public final class MetadataStateMachine {
     hashKey1 = request.getHashKey1();
     nodes.form(request);
     shards.form(request);
+    if (featureLevel >= FeatureLevel.INITIAL_SETTINGS_VERSION) {
+      settings.advanceVersion(index);
+    }
     return results.applied(index);
   }
 
