@@ -944,7 +944,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   @Override
   public PendingSnapshot beginSnapshot() {
-    return new ShardSnapshotStream(loop, machine, node.newChunkQueue());
+    return new ShardSnapshotStream(loop, machine, node);
   }
 
   @Override

@@ -4,6 +4,8 @@ import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
 import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.consensus.SnapshotSupersededException;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.apply.ShardSnapshot;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.io.IOException;
@@ -63,15 +65,22 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private final SpillingChunkQueue chunks;
   private final ShardSnapshot snapshot;
   private final LogPosition position;
+  private final Reservation commandChunks;
   private volatile boolean closed;
 
   /** Starts the snapshot. Called on the shard loop. */
-  ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, SpillingChunkQueue chunks) {
+  ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, LocalShards node) {
     this.loop = loop;
     this.machine = machine;
-    this.chunks = chunks;
+    this.chunks = node.newChunkQueue();
     this.snapshot = machine.beginSnapshot(chunks::add);
     this.position = new LogPosition(snapshot.term(), snapshot.index());
+    this.commandChunks = node.heap().pool().open(MemoryUse.SNAPSHOTS);
+    reserveCommandChunks();
+  }
+
+  private synchronized void reserveCommandChunks() {
+    commandChunks.set(closed ? 0 : snapshot.heldChunkBytes());
   }
 
   @Override
@@ -98,7 +107,9 @@ final class ShardSnapshotStream implements PendingSnapshot {
     if (closed) {
       return;
     }
-    if (snapshot.step(bytes)) {
+    boolean hasMore = snapshot.step(bytes);
+    reserveCommandChunks();
+    if (hasMore) {
       results.add(StepResult.MORE);
     } else {
       results.add(snapshot.isComplete() ? StepResult.COMPLETE : StepResult.SUPERSEDED);
@@ -152,6 +163,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
       return;
     }
     closed = true;
+    reserveCommandChunks();
     chunks.close();
     try {
       loop.execute(machine::cancelSnapshot);

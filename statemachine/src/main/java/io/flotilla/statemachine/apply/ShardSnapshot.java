@@ -18,6 +18,7 @@ public final class ShardSnapshot {
   private final ChunkWriter writer;
   private final DatabasesWalk walk;
   private final Queue<ByteString> commandChunks;
+  private long heldChunkBytes;
   private boolean ended;
   private boolean complete;
 
@@ -28,6 +29,7 @@ public final class ShardSnapshot {
       DatabasesWalk walk,
       List<ByteString> commandChunks) {
     this.commandChunks = new ArrayDeque<>(commandChunks);
+    this.heldChunkBytes = commandChunks.stream().mapToLong(ByteString::size).sum();
     this.term = term;
     this.index = index;
     this.writer = writer;
@@ -47,6 +49,7 @@ public final class ShardSnapshot {
   /** Advances by about this many bytes; returns whether work remains. Call on the shard loop. */
   public boolean step(int byteBudget) {
     if (!commandChunks.isEmpty()) {
+      heldChunkBytes -= commandChunks.element().size();
       writer.commandChunk(commandChunks.remove());
     } else if (!ended && !walk.step(byteBudget)) {
       ended = true;
@@ -54,6 +57,11 @@ public final class ShardSnapshot {
       complete = true;
     }
     return !ended;
+  }
+
+  /** The size of the command chunks that it still holds, even if an entry has consumed them. */
+  public long heldChunkBytes() {
+    return heldChunkBytes;
   }
 
   /**
@@ -68,6 +76,7 @@ public final class ShardSnapshot {
   public void close() {
     ended = true;
     commandChunks.clear();
+    heldChunkBytes = 0;
     walk.close();
   }
 }
