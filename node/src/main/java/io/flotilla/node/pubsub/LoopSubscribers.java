@@ -1,6 +1,7 @@
 package io.flotilla.node.pubsub;
 
 import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.ShrinkingMap;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.routing.Router;
@@ -49,7 +50,7 @@ final class LoopSubscribers {
   private final ConnectionLoop loop;
   private final PublishBacklog backlog;
   private final MemoryPool pool;
-  private final Map<Subject, Set<Subscriber>> subscribers = new HashMap<>();
+  private final Map<Subject, Set<Subscriber>> subscribers = new ShrinkingMap<>(HashMap::new);
   private final Queue<Message> queue = new ConcurrentLinkedQueue<>();
   private final AtomicBoolean posted = new AtomicBoolean();
   private final AtomicLong offeredBytes = new AtomicLong();

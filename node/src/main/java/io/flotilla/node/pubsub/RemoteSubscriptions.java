@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.heap.ShrinkingMap;
 import io.flotilla.node.peer.FrameHandler.Responder;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerConnection;
@@ -67,7 +68,7 @@ final class RemoteSubscriptions {
       remove(node, known.connection());
       known.connection().close();
     }
-    Source created = new Source(connection, new HashMap<>());
+    Source created = new Source(connection, new ShrinkingMap<>(HashMap::new));
     sources.put(node, created);
     connection.onClose(() -> remove(node, connection));
     return created;

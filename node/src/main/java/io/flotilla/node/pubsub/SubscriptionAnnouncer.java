@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.heap.ShrinkingMap;
 import io.flotilla.node.peer.AckWaiters;
 import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.PeerConnection;
@@ -43,7 +44,7 @@ final class SubscriptionAnnouncer {
   /** The state of one connection. */
   private final class Link {
     /** The names to send, each with the version of its oldest unsent change, in that order. */
-    private final LinkedHashMap<Subject, Long> unsent = new LinkedHashMap<>();
+    private final Map<Subject, Long> unsent = new ShrinkingMap<>(LinkedHashMap::new);
 
     /** The version that the frame in flight completes; null if there is no such frame. */
     private @Nullable Long inFlight;
@@ -188,7 +189,7 @@ final class SubscriptionAnnouncer {
       waiters.acknowledged(node, version);
     } else if (link.inFlight == null) {
       byte[] frame = nextFrame(link);
-      link.inFlight = link.unsent.isEmpty() ? version : link.unsent.firstEntry().getValue() - 1;
+      link.inFlight = link.unsent.isEmpty() ? version : link.unsent.values().iterator().next() - 1;
       connection.sendReliably(
           FrameKind.SUBSCRIPTIONS, frame.length, out -> out.put(frame), () -> {});
     }
@@ -197,7 +198,8 @@ final class SubscriptionAnnouncer {
   private byte[] nextFrame(Link link) {
     ByteSink frame = new ByteSink(64);
     while (!link.unsent.isEmpty() && frame.size() < MessageLog.PART_BYTES) {
-      Subject subject = link.unsent.pollFirstEntry().getKey();
+      Subject subject = link.unsent.keySet().iterator().next();
+      link.unsent.remove(subject);
       link.memory.add(-unsentBytes(subject));
       frame.u8(subject.topic().wireValue).block(Ascii.bytes(subject.name()));
       frame.varint(broker.subscribers(subject.topic(), subject.name()));

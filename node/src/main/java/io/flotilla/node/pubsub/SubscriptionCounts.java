@@ -1,5 +1,6 @@
 package io.flotilla.node.pubsub;
 
+import io.flotilla.node.heap.ShrinkingMap;
 import io.flotilla.node.session.GlobMatchBudget;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
@@ -13,9 +14,10 @@ final class SubscriptionCounts {
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Subscription(int subscribers, byte[] name, Glob pattern) {}
 
-  private final Map<String, Subscription> channels = new ConcurrentHashMap<>();
-  private final Map<String, Subscription> patterns = new ConcurrentHashMap<>();
-  private final Map<String, Subscription> shardChannels = new ConcurrentHashMap<>();
+  private final Map<String, Subscription> channels = new ShrinkingMap<>(ConcurrentHashMap::new);
+  private final Map<String, Subscription> patterns = new ShrinkingMap<>(ConcurrentHashMap::new);
+  private final Map<String, Subscription> shardChannels =
+      new ShrinkingMap<>(ConcurrentHashMap::new);
 
   /** A live view of the names that have subscribers. It must not be modified. */
   Map<String, Subscription> of(Topic topic) {

@@ -5,6 +5,7 @@ import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.heap.ShrinkingMap;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -14,7 +15,6 @@ import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.SequencedMap;
 import java.util.Set;
 
 /**
@@ -81,7 +81,7 @@ public final class TrackingTable implements ClientTrackingListener {
   private final MemoryPool pool;
   private final Reservation memory;
   private final Map<Long, Cache> caches = new HashMap<>();
-  private final SequencedMap<String, Set<Cache>> readers = new LinkedHashMap<>();
+  private final Map<String, Set<Cache>> readers = new ShrinkingMap<>(LinkedHashMap::new);
   private final PrefixIndex<Cache> prefixes = new PrefixIndex<>();
   private long maxKeys = Long.MAX_VALUE;
   private long items;
@@ -228,14 +228,14 @@ public final class TrackingTable implements ClientTrackingListener {
 
   private void evictOverLimit() {
     while (readers.size() > maxKeys || keyBytes + prefixBytes > maxBytes) {
-      invalidate(readers.sequencedKeySet().getFirst(), NO_CLIENT);
+      invalidate(readers.keySet().iterator().next(), NO_CLIENT);
     }
     long limitBytes = poolBytes();
     for (int extra = 0; heapBytes() > limitBytes && !readers.isEmpty(); ) {
       if (heapBytes() <= memory.bytes() && extra++ == MAX_EXTRA_EVICTIONS) {
         break;
       }
-      invalidate(readers.sequencedKeySet().getFirst(), NO_CLIENT);
+      invalidate(readers.keySet().iterator().next(), NO_CLIENT);
     }
     memory.set(heapBytes());
   }
