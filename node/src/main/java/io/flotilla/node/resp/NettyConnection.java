@@ -94,6 +94,8 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
 
   private boolean pumping;
   private boolean decodingScheduled;
+  private boolean pumpPosted;
+  private boolean awaitsTurn;
 
   /** Whether to shut down the output once everything has been written to the socket. */
   private boolean closeWhenSent;
@@ -299,7 +301,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     }
     pumping = true;
     try {
-      while (mayDecode()) {
+      for (int count = 1; mayDecode(); count++) {
         byte[][] request = decoder.next();
         if (request == null) {
           break;
@@ -309,6 +311,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
         } else {
           admission.started(decoder.cost());
           handler().request(request, decoder.cost());
+        }
+        if (count % DecodingTurns.TURN_REQUESTS == 0 && !loop.turns().mayContinue()) {
+          awaitsTurn = true;
+          loop.turns().await(this::onTurn);
         }
       }
     } catch (ProtocolException e) {
@@ -339,6 +345,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     } else if (!admission.hasRequestsInFlight() && mayDecode() && readAhead.isEmpty()) {
       closeAfterReplies(); // no request is left
     }
+  }
+
+  private void onTurn() {
+    awaitsTurn = false;
+    pumpAndFlush();
   }
 
   private void onMemoryWaitEnded(boolean isReserved) {
@@ -392,6 +403,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     return state == State.OPEN
         && !stalled
         && !growing
+        && !awaitsTurn
         && !output().isFull()
         && admission.acceptsRequests();
   }
@@ -468,8 +480,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     quietTicks = 0;
     if (!pumping && state == State.OPEN && (isPaused() || !admission.hasRequestsInFlight())) {
       report();
-      if ((inputEnded || isPaused()) && mayDecode()) {
-        loop.execute(this::pumpAndFlush);
+      if (!pumpPosted && (inputEnded || isPaused()) && mayDecode()) {
+        pumpPosted = true;
+        loop.execute(() -> {
+          pumpPosted = false;
+          pumpAndFlush();
+        });
       }
     }
   }

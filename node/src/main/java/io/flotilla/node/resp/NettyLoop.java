@@ -30,6 +30,8 @@ final class NettyLoop implements ConnectionLoop {
 
   private final byte[] scratch = new byte[SCRATCH_BYTES];
   private final BufferPool buffers = new BufferPool();
+  private final PipelineWindow window = new PipelineWindow();
+  private final DecodingTurns turns = new DecodingTurns(this, System::nanoTime);
   private final Set<NettyConnection> connections = new LinkedHashSet<>();
   private final EventLoop eventLoop;
   private boolean ticking;
@@ -50,6 +52,14 @@ final class NettyLoop implements ConnectionLoop {
 
   BufferPool buffers() {
     return buffers;
+  }
+
+  PipelineWindow window() {
+    return window;
+  }
+
+  DecodingTurns turns() {
+    return turns;
   }
 
   /** Whether another chunk of a large reply may be sent in this pass. */
@@ -129,6 +139,7 @@ final class NettyLoop implements ConnectionLoop {
   }
 
   private void tick() {
+    window.tick();
     for (NettyConnection connection : List.copyOf(connections)) {
       connection.tick();
     }

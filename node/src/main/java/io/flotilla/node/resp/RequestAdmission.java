@@ -1,7 +1,6 @@
 package io.flotilla.node.resp;
 
 import io.flotilla.node.heap.HeapSize;
-import io.flotilla.node.shard.hooks.ConnectionLoop;
 import java.util.function.Consumer;
 
 /**
@@ -35,6 +34,7 @@ final class RequestAdmission {
 
   private final RequestMemoryLimit node;
   private final ConnectionMemory memory;
+  private final PipelineWindow.Share window;
 
   /** Total cost of the requests passed to the handler and not yet released. */
   private long inFlight;
@@ -66,8 +66,9 @@ final class RequestAdmission {
    *
    * @param onWaitEnded receives whether the waiting request got its memory
    */
-  RequestAdmission(RequestMemoryLimit node, ConnectionLoop loop, Consumer<Boolean> onWaitEnded) {
+  RequestAdmission(RequestMemoryLimit node, NettyLoop loop, Consumer<Boolean> onWaitEnded) {
     this.node = node;
+    this.window = loop.window().new Share();
     this.memory =
         new ConnectionMemory(
             node,
@@ -85,6 +86,7 @@ final class RequestAdmission {
 
   void close() {
     inFlight = 0;
+    window.close();
     memory.close();
     node.connections.add(-fixedBytes);
     node.input.add(-reportedInputBytes);
@@ -123,11 +125,15 @@ final class RequestAdmission {
     inFlight += withOverhead(cost);
     extraHeapBytes += PENDING_BYTES;
     slowTicks = 0;
+    window.started();
   }
 
   void released(long cost) {
     inFlight -= withOverhead(cost);
-    extraHeapBytes -= cost == 0 ? 0 : PENDING_BYTES;
+    if (cost != 0) {
+      extraHeapBytes -= PENDING_BYTES;
+      window.answered();
+    }
     wantedBytes = memory.isWaiting() ? wantedBytes : 0;
   }
 
@@ -168,7 +174,7 @@ final class RequestAdmission {
   }
 
   boolean acceptsRequests() {
-    return inFlight < node.maxPerConnectionBytes() && wantedBytes == 0;
+    return inFlight < node.maxPerConnectionBytes() && wantedBytes == 0 && window.hasRoom();
   }
 
   /** A blocked client's input can stay indefinitely, so it leaves half of the memory to others. */
