@@ -271,6 +271,10 @@ public final class Forwarder implements AutoCloseable {
     onHome(() -> senderOf(run.group).withdraw(run, clientLeft));
   }
 
+  void abandon(Run run) {
+    onHome(() -> senderOf(run.group).abandon(run));
+  }
+
   /** Returns the last known counts for an entry, and asks its leader for newer ones. */
   ReplicaCounts replicas(GroupId group, long index) {
     onHome(() -> senderOf(group).send(new Message.CountReplicas(group, index)));

@@ -114,7 +114,10 @@ sealed interface Message {
   /** Reports that a blocking command has its reply, ahead of the invalidations that it caused. */
   record Served(GroupId group, long attempt) implements ToOrigin {}
 
-  /** Ends the wait of an attempt that has {@link Blocked}. */
+  /**
+   * Ends the wait of an attempt that has {@link Blocked}. For one that cannot block, it reports
+   * that the client has given up, which a leader may ignore.
+   */
   record Withdraw(GroupId group, long attempt) implements ToLeader {}
 
   /** Asks how many replicas have the entry at this index. A negative index only probes. */

@@ -83,6 +83,9 @@ final class ReceivedRun implements ConnectionListener {
   /** Whether the origin has been sent {@link Message.WaitsForLock}. A second report is harmless. */
   private volatile boolean reportedLockWait;
 
+  /** Whether its client has given up. */
+  private volatile boolean abandoned;
+
   /** Whether its logged commands carry the reply limit of their origin. */
   private boolean logsReplyLimit;
 
@@ -256,9 +259,17 @@ final class ReceivedRun implements ConnectionListener {
 
   // ------------------------------------------------------------------------------ outcomes
 
-  /** Ends the wait of its blocking command. */
+  boolean mayBlock() {
+    return execute.blocking();
+  }
+
+  /** Ends the wait of its blocking command, or lets the shard drop its other commands. */
   void withdraw() {
-    parts.forEach(strand::withdraw);
+    if (mayBlock()) {
+      parts.forEach(strand::withdraw);
+    } else {
+      abandoned = true;
+    }
   }
 
   @Override
@@ -442,6 +453,11 @@ final class ReceivedRun implements ConnectionListener {
     protected boolean isResent() {
       Message.Numbers numbers = execute.numbers();
       return numbers != null && numbers.resent();
+    }
+
+    @Override
+    protected boolean isAbandoned() {
+      return abandoned && !isResent() && stepClass == StepClass.NONE;
     }
 
     @Override

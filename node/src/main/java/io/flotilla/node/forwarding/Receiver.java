@@ -82,8 +82,8 @@ public final class Receiver {
     /** When the last step from its coordinator arrived. Also read on the shard loops. */
     volatile long lastStepNanos;
 
-    /** The blocking runs without a result. */
-    private final Map<Attempt, ReceivedRun> blocking = new HashMap<>();
+    /** The runs without a result. */
+    private final Map<Attempt, ReceivedRun> runs = new HashMap<>();
 
     private Origin(NodeId node, Link link) {
       this.node = node;
@@ -95,7 +95,7 @@ public final class Receiver {
       switch (message) {
         case Message.Execute execute -> execute(execute);
         case Message.Withdraw withdraw -> {
-          ReceivedRun run = blocking.get(new Attempt(withdraw.group(), withdraw.attempt()));
+          ReceivedRun run = runs.get(new Attempt(withdraw.group(), withdraw.attempt()));
           if (run != null) {
             run.withdraw();
           }
@@ -127,16 +127,12 @@ public final class Receiver {
         return;
       }
       ReceivedRun run = new ReceivedRun(Receiver.this, this, shard, execute, claim);
-      if (execute.blocking()) {
-        blocking.put(new Attempt(execute.group(), execute.attempt()), run);
-      }
+      runs.put(new Attempt(execute.group(), execute.attempt()), run);
       run.startWhenPossible();
     }
 
     void sendResult(Message.Execute execute, Message.Result result) {
-      if (execute.blocking()) {
-        blocking.remove(new Attempt(execute.group(), execute.attempt()));
-      }
+      runs.remove(new Attempt(execute.group(), execute.attempt()));
       tracking.sendPending();
       if (StepClass.of(execute.calls().getFirst()) == StepClass.NONE) {
         link.sendInTurn(result, execute.numbers() != null);
@@ -173,7 +169,7 @@ public final class Receiver {
     void closed() {
       memory.closed();
       tracking.subscribe(this, false);
-      List.copyOf(blocking.values()).forEach(ReceivedRun::withdraw);
+      runs.values().stream().filter(ReceivedRun::mayBlock).toList().forEach(ReceivedRun::withdraw);
     }
   }
 }

@@ -168,6 +168,13 @@ final class Sender {
     }
   }
 
+  /** Tells the leader that the client of a run has given up. Its result follows as usual. */
+  void abandon(Run run) {
+    if (sent.containsKey(run.attempt)) {
+      send(new Message.Withdraw(group, run.attempt));
+    }
+  }
+
   /** Sends a message to the presumed leader, if there is a link to it. */
   void send(Message.ToLeader message) {
     if (link != null) {

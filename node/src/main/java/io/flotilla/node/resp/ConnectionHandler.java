@@ -43,6 +43,13 @@ public interface ConnectionHandler {
    */
   void inputEnded();
 
+  /**
+   * Called at most once, before {@link #inputEnded} or {@link #closed}, if the client has waited
+   * for a reply and then closed the connection. One that closes as soon as it has sent its requests
+   * still wants them to run.
+   */
+  default void gaveUp() {}
+
   /** Called about every 100 ms, for limits and timeouts that no other event triggers. */
   void tick();
 

@@ -53,6 +53,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private static final int HALF_CLOSE_TIMEOUT_TICKS = 60;
 
+  /** A client that closes after this long without a request or a reply has timed out. */
+  private static final int GIVE_UP_TICKS = 3;
+
   /** How much buffered input is decoded before the loop serves its other sockets. */
   private static final int CHUNKS_PER_PASS = (256 << 10) / ReadAhead.CHUNK_BYTES;
 
@@ -89,7 +92,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   /** Whether the client has closed its sending side. */
   private boolean inputEnded;
 
-  /** Ticks since the last reply. */
+  /** Ticks since the last input or reply. */
   private int quietTicks;
 
   private boolean pumping;
@@ -148,6 +151,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       }
       bytesIn += bytes.readableBytes();
       reads++;
+      quietTicks = 0;
       byte[] scratch = loop.scratch();
       while (bytes.isReadable() && state == State.OPEN) {
         if (readAhead.isEmpty() && (mayDecode() || mayBufferInDecoder())) {
@@ -191,6 +195,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    * read them is disconnected.
    */
   private void endInput() {
+    checkGaveUp();
     inputEnded = true;
     quietTicks = 0;
     if (state == State.OPEN) {
@@ -199,6 +204,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       flush();
     } else if (socket() instanceof DuplexChannel duplex && duplex.isOutputShutdown()) {
       closeSoon(duplex);
+    }
+  }
+
+  private void checkGaveUp() {
+    if (!inputEnded && quietTicks >= GIVE_UP_TICKS && admission.hasRequestsInFlight()) {
+      handler().gaveUp();
     }
   }
 
@@ -239,13 +250,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       }
       checkProgress();
     }
-    if (inputEnded
-        && state == State.OPEN
+    if (state == State.OPEN
         && !admission.isWaitingForPool()
         && output().isEmpty()
-        && !output().isFull()
-        && ++quietTicks > HALF_CLOSE_TIMEOUT_TICKS) {
-      abort();
+        && !output().isFull()) {
+      quietTicks = Math.min(quietTicks, HALF_CLOSE_TIMEOUT_TICKS) + 1;
+      if (inputEnded && quietTicks > HALF_CLOSE_TIMEOUT_TICKS) {
+        abort();
+      }
     }
     if (state == State.OPEN) {
       handler().tick();
@@ -280,6 +292,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     if (state == State.CLOSED) {
       return;
     }
+    checkGaveUp();
     state = State.CLOSED;
     loop.remove(this);
     readAhead.discard();

@@ -191,6 +191,13 @@ final class ForwardingShardAccess extends ShardAccess {
   }
 
   @Override
+  void abandon() {
+    if (strand != null) {
+      strand.abandon();
+    }
+  }
+
+  @Override
   void close() {
     if (strand != null) {
       strand.closed(session.context().requestMemory());

@@ -8,6 +8,7 @@ import io.flotilla.node.forwarding.ScriptCallReport;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.shard.CommandTime;
+import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.transactions.ViewPlacement;
 import io.flotilla.statemachine.acl.Denial;
@@ -160,6 +161,9 @@ final class PlainRequest implements ForwardedRequest {
   /** A watched key that has moved counts as changed, and a wait may outlast a split. */
   @Override
   public @Nullable Reply replyWithoutRunning() {
+    if (request.isAbandoned()) {
+      return Request.ABANDONED;
+    }
     ClientRequest client = request.clientRequest();
     if (request.blocking
         && PlainRouting.slotOfKeys(view(), client.database(), client.entry(), client.arguments())

@@ -60,6 +60,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean muteAll;
   private boolean muteNext;
   private boolean inputEnded;
+  private volatile boolean gaveUp;
   private boolean blockedInShard;
   private boolean closed;
   private boolean hasTracked;
@@ -202,6 +203,17 @@ public final class Session implements ConnectionHandler, ConnectionListener {
         connection.requestBytes() + connection.outputBytes() + features.heldBytes())) {
       waits.begin(Reason.CLOSING);
     }
+  }
+
+  @Override
+  public void gaveUp() {
+    gaveUp = true;
+    shards.abandon();
+  }
+
+  /** Whether the client has stopped waiting for its replies. Thread-safe. */
+  boolean hasGivenUp() {
+    return gaveUp;
   }
 
   @Override

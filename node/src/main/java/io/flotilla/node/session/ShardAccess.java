@@ -82,6 +82,9 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
   /** Called periodically. */
   void tick() {}
 
+  /** Called when the client has given up, so that other nodes can drop its requests too. */
+  void abandon() {}
+
   /** Called when the connection has closed. */
   void close() {}
 

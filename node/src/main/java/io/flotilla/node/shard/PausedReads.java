@@ -15,6 +15,9 @@ final class PausedReads {
   /** See {@link ReadBatch#byLeaderTime}. */
   boolean byLeaderTime;
 
+  /** Whether a pass has continued with them. */
+  boolean hadTurn;
+
   PausedReads(ShardStrand strand) {
     this.strand = strand;
   }

@@ -43,6 +43,12 @@ public abstract class Request {
     WRITE
   }
 
+  /** The reply to a request that was dropped because it {@link #isAbandoned}. */
+  public static final Reply ABANDONED =
+      Reply.error(
+          "TRYAGAIN overloaded: the client closed its connection while the command was waiting;"
+              + " the command was not run");
+
   /**
    * Memory overhead of a pending request beyond its argument bytes: objects, array headers and its
    * reply.
@@ -341,12 +347,12 @@ public abstract class Request {
   }
 
   /**
-   * The reply to a withdrawn command that must not run; null if it may run. A command that has not
+   * The reply to a command that must not run; null if it may run. A withdrawn command that has not
    * blocked yet still consumes available data, unless its connection has closed.
    */
   final @Nullable Reply replyIfAbandoned() {
     if (!withdrawn) {
-      return null;
+      return isAbandoned() ? ABANDONED : null;
     }
     Reply reply = timeoutReply;
     return reply == null && replyCapacity() == ReplyCapacity.CLOSED ? Reply.NIL_ARRAY : reply;
@@ -405,6 +411,14 @@ public abstract class Request {
 
   /** Called if the state machine produced no reply. */
   protected abstract void failed(Failure failure);
+
+  /**
+   * Whether its client has given up, so that it need not run. Then so have the later requests of
+   * its connection. May be called from any thread.
+   */
+  protected boolean isAbandoned() {
+    return false;
+  }
 
   /** The capacity currently available for its reply. May be called from any thread. */
   protected ReplyCapacity replyCapacity() {

@@ -762,6 +762,13 @@ final class ShardProposer {
     }
   }
 
+  /** Releases the chunks of a request that will not run. May be called under the lock. */
+  void discardChunks(Request request) {
+    if (request.chunkedId != 0) {
+      shard.home.execute(() -> shard.chunkSender.discard(request));
+    }
+  }
+
   private void failLockWaiters(List<Request> requests, Failure cause) {
     counters.overloaded(requests.size());
     requests.forEach(shard.chunkSender::discard);

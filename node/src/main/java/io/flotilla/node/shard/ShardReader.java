@@ -14,6 +14,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Deque;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
@@ -60,7 +61,9 @@ final class ShardReader {
   private final Set<PausedReads> paused = new LinkedHashSet<>();
 
   /** The paused reads that are waiting only for a pass. */
-  private final Queue<PausedReads> ready = new ArrayDeque<>();
+  private final Deque<PausedReads> ready = new ArrayDeque<>();
+
+  private final OverloadOrder order = new OverloadOrder();
 
   private boolean passPosted;
 
@@ -268,7 +271,11 @@ final class ShardReader {
 
   private void makeReady(PausedReads reads) {
     if (paused.contains(reads)) {
-      ready.add(reads);
+      if (!reads.hadTurn && order.isNewestFirst(nanoTime.getAsLong())) {
+        ready.addFirst(reads);
+      } else {
+        ready.addLast(reads);
+      }
       postPass();
     }
   }
@@ -297,14 +304,22 @@ final class ShardReader {
 
   private void resume(PausedReads reads) {
     ShardStrand strand = reads.strand;
+    reads.hadTurn = true;
     long nowMillis = reads.byLeaderTime ? shard.readersNowMillis() : 0;
     BatchSlice completed = new BatchSlice(strand.batcher());
     List<Reply> replies = new ArrayList<>();
     BatchSlice clockSlice = null;
     for (Request read = reads.reads.peek(); read != null; read = reads.reads.peek()) {
       long startNanos = read.mayBeSlow() ? nanoTime.getAsLong() : 0;
-      Reply reply =
-          startsLockedReads(reads.reads, read) ? Reply.DEFERRED : attempt(read, strand, nowMillis);
+      Reply reply;
+      if (read.isAbandoned() && strand.waitingForTime == 0) {
+        order.recordAbandoned(nanoTime.getAsLong());
+        reply = Request.ABANDONED;
+      } else if (startsLockedReads(reads.reads, read)) {
+        reply = Reply.DEFERRED;
+      } else {
+        reply = attempt(read, strand, nowMillis);
+      }
       if (reply instanceof Reply.Deferred) {
         break;
       }

@@ -38,6 +38,7 @@ final class WriteQueue {
   private final BooleanSupplier hasLocks;
   private final List<WriteBatch> full = new ArrayList<>();
   private final Map<ShardStrand, List<Request>> suspended = new LinkedHashMap<>();
+  private final OverloadOrder order = new OverloadOrder();
   private @Nullable WriteBatch openBatch;
 
   /** Whether a LOCK step may be queued or in flight. */
@@ -59,12 +60,13 @@ final class WriteQueue {
   }
 
   /**
-   * Appends a request whose bytes count toward the shard's backpressure. An abandoned blocking
-   * command gets its reply instead.
+   * Appends a request whose bytes count toward the shard's backpressure. An abandoned command gets
+   * its reply instead.
    */
   void add(Request request, long nowNanos) {
     Reply abandoned = request.replyIfAbandoned();
     if (abandoned != null) {
+      proposer.discardChunks(request);
       BatchSlice.sendReply(request, abandoned);
       return;
     }
@@ -128,7 +130,7 @@ final class WriteQueue {
     }
   }
 
-  /** Replies to the abandoned blocking commands in the batches and removes them. */
+  /** Replies to the abandoned commands in the batches and removes them. */
   void removeAbandoned(long nowNanos) {
     putBack(List.of(), Set.of(), nowNanos);
   }
@@ -236,12 +238,20 @@ final class WriteQueue {
    * Puts requests back at the front of the queue, and suspends connections.
    *
    * @param first requests whose bytes count toward the shard's backpressure
+   * @param suspend the connections that have used up an entry's budget, if any have; the queue may
+   *     then be {@linkplain OverloadOrder reordered}
    * @return the newly suspended connections
    */
   List<ShardStrand> putBack(List<Request> first, Set<ShardStrand> suspend, long nowNanos) {
     List<Request> all = new ArrayList<>(first);
     for (WriteBatch batch : removeBatches(nowNanos)) {
       all.addAll(batch.requests());
+    }
+    if (!suspend.isEmpty()) {
+      if (all.stream().anyMatch(Request::isAbandoned)) {
+        order.recordAbandoned(nowNanos);
+      }
+      order.arrange(all, nowNanos);
     }
     Map<ShardStrand, List<Request>> before = new LinkedHashMap<>(suspended);
     suspended.replaceAll((strand, later) -> new ArrayList<>());

@@ -9,6 +9,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.resp.RequestMemoryLimit;
+import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -302,8 +303,18 @@ final class ForwardingSimulationTest {
     long jobs = 0;
     long withoutRound = 0;
     long locks = 0;
+    AtomicLong dropped = new AtomicLong();
     for (long seed = first; seed < first + seeds; seed++) {
-      History history = new History(seed, message -> message);
+      History history =
+          new History(
+              seed,
+              message -> {
+                if (message instanceof Message.Result result
+                    && result.outcomes().contains(Message.Outcome.of(Request.ABANDONED))) {
+                  dropped.incrementAndGet();
+                }
+                return message;
+              });
       if (seed % 3 == 0) {
         history.origins.replicas.lockKeys("log", "jobs");
       }
@@ -324,6 +335,7 @@ final class ForwardingSimulationTest {
       assertThat(resent).as("resent runs").isGreaterThan(seeds);
       assertThat(withoutRound).as("reads confirmed by their origin").isGreaterThan(seeds);
       assertThat(locks).as("locks granted").isPositive();
+      assertThat(dropped).as("abandoned runs that a leader dropped").hasPositiveValue();
       assertThat(jobs).as("jobs delivered").isGreaterThan(seeds);
     }
   }
@@ -417,6 +429,12 @@ final class ForwardingSimulationTest {
         if (op.failure != null && op.failure.definitelyNotApplied()) {
           assertThat(end).as("%s was rejected, but ran", op).isNull();
         }
+        if (op.is("APPEND") && String.valueOf(op.failure).contains("closed its connection")) {
+          assertThat(op.abandonedWith.stream().dropWhile(earlier -> !earlier.equals(op)))
+              .as("the requests from %s on", op)
+              .isNotEmpty()
+              .noneMatch(later -> later.is("APPEND") && ends.containsKey(later.token()));
+        }
         if (op.is("APPEND") && op.reply != null) {
           assertThat(end).as("%s was acknowledged, but is missing", op).isNotNull();
           assertThat(op.reply)
@@ -475,6 +493,8 @@ final class ForwardingSimulationTest {
           strand.withdrawBlocking();
         } else if (blocked && random.nextInt(4) == 0) {
           leave();
+        } else if (!blocked && random.nextInt(10) == 0) {
+          giveUp();
         } else if (!blocked && random.nextInt(50) == 0) {
           for (int i = 0; i < 5; i++) { // These replies together end their run.
             submit(new Operation(this, Kind.READ, "GET large"));
@@ -515,6 +535,16 @@ final class ForwardingSimulationTest {
         return op.reply;
       }
 
+      /** Abandons its open requests. Its later ones stand for those of a new connection. */
+      void giveUp() {
+        List<Operation> own =
+            all.stream()
+                .filter(op -> op.client.equals(this) && op.reply == null && op.failure == null)
+                .toList();
+        own.forEach(op -> op.abandonedWith = own);
+        strand.abandon();
+      }
+
       void leave() {
         left = true;
         strand.withdrawBlocking();
@@ -535,6 +565,9 @@ final class ForwardingSimulationTest {
       final long lengthAtStart = knownLength;
       @Nullable Reply reply;
       @Nullable Failure failure;
+
+      /** The requests that were open when its client gave up; empty if it has not. */
+      List<Operation> abandonedWith = List.of();
 
       Operation(Client client, Kind kind, String line) {
         this.client = client;
@@ -569,7 +602,7 @@ final class ForwardingSimulationTest {
 
       @Override
       public @Nullable Reply replyWithoutRunning() {
-        return null;
+        return abandonedWith.isEmpty() ? null : Request.ABANDONED;
       }
 
       @Override

@@ -1,6 +1,7 @@
 package io.flotilla.node.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
@@ -9,6 +10,7 @@ import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.tls.Authority;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tls.PortTls;
@@ -78,6 +80,7 @@ class RespServerTest {
     volatile int ticksAtExec;
     long keptBytes;
     boolean repliesMayWait;
+    volatile boolean gaveUp;
     volatile boolean inputEnded;
     volatile boolean closed;
 
@@ -144,6 +147,11 @@ class RespServerTest {
     public void malformed(ProtocolException error) {
       connection.reply(Reply.error(error.reply()), Protocol.RESP2);
       connection.closeAfterReplies();
+    }
+
+    @Override
+    public void gaveUp() {
+      gaveUp = true;
     }
 
     @Override
@@ -274,6 +282,82 @@ class RespServerTest {
       }
       writer.join();
       expect(client, "+OK\r\n".repeat(100));
+    }
+  }
+
+  @Test
+  void waitingConnectionsAreAcceptedInOnePass() throws IOException {
+    List<Socket> clients = new CopyOnWriteArrayList<>(List.of(connect(requestMemory())));
+    await().until(() -> sessions.size() == 1);
+    ConnectionLoop loop = only().connection.loop();
+    List<Integer> counts = new CopyOnWriteArrayList<>();
+    Runnable countInEachPass =
+        new Runnable() {
+          @Override
+          public void run() {
+            counts.add(sessions.size());
+            if (sessions.size() < clients.size()) {
+              loop.schedule(this, 1);
+            }
+          }
+        };
+    loop.execute(() -> {
+      for (int i = 0; i < BatchedAccepts.MAX_PER_PASS; i++) {
+        assertThatCode(() -> clients.add(new Socket(InetAddress.getLoopbackAddress(), port())))
+            .doesNotThrowAnyException();
+      }
+      countInEachPass.run();
+    });
+
+    await().until(() -> counts.contains(1 + BatchedAccepts.MAX_PER_PASS));
+    assertThat(counts).containsOnly(1, 1 + BatchedAccepts.MAX_PER_PASS);
+    for (Socket client : clients) {
+      client.close();
+    }
+  }
+
+  @Test
+  void pipelineWaitsInItsSocketBeyondTheWindow() throws IOException {
+    try (Socket client = connect(requestMemory())) {
+      sendAsync(client, "HOLD\r\n".repeat(PipelineWindow.MAX_TOTAL + 100));
+      await().until(() -> !sessions.isEmpty() && only().seen.get() >= PipelineWindow.MAX_TOTAL);
+      tick(20);
+      assertThat(only().seen).hasValue(PipelineWindow.MAX_TOTAL);
+
+      only().release();
+      await().until(() -> only().seen.get() == PipelineWindow.MAX_TOTAL + 100);
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"HOLD, true, true", "HOLD, false, true", "PING, false, false"})
+  void clientThatClosesAfterWaitingHasGivenUp(String command, boolean resets, boolean gaveUp)
+      throws IOException {
+    try (Socket client = connect(requestMemory())) {
+      client.setSoLinger(resets, 0);
+      send(client, command + "\r\n");
+      await().until(() -> !sessions.isEmpty() && only().seen.get() == 1);
+      tick(3);
+    }
+    await().until(() -> only().inputEnded || only().closed);
+    assertThat(only().gaveUp).isEqualTo(gaveUp);
+  }
+
+  @Test
+  void clientThatClosesAfterItsLastRequestHasNotGivenUp() throws IOException {
+    try (Socket client = connect(requestMemory())) {
+      send(client, "HOLD\r\n");
+      await().until(() -> !sessions.isEmpty() && only().seen.get() == 1);
+      tick(3);
+      CompletableFuture.runAsync(
+              () -> { // No tick may run between the two.
+                send(client, "HOLD\r\n");
+                assertThatCode(client::shutdownOutput).doesNotThrowAnyException();
+              },
+              only().connection.loop()::execute)
+          .join();
+      await().until(() -> only().inputEnded);
+      assertThat(only().gaveUp).isFalse();
     }
   }
 

@@ -5,6 +5,7 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.resp.SocketTransport;
 import io.flotilla.testing.TestTimeouts;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
@@ -48,6 +49,26 @@ class HalfCloseTest {
       await().until(() -> node.shards.get(0).held() == 1);
       node.shards.get(0).releaseAll();
       assertThat(client.readToEnd()).isEqualTo(":1\r\n$-1\r\n:2\r\n");
+    }
+  }
+
+  @Test
+  void clientThatClosesAfterWaitingRunsNothingAfterADroppedCommand() {
+    node.shards.get(0).hold();
+    try (RespClient client = node.connect()) {
+      client.raw("INCR a\r\nCLIENT GETNAME\r\n".repeat(3));
+      await().until(() -> node.shards.get(0).held() == 1);
+      Session session = node.context.clients().all().iterator().next();
+      for (int tick = 0; tick < 4; tick++) {
+        CompletableFuture<Boolean> passed = new CompletableFuture<>();
+        session.connection().loop().schedule(() -> passed.complete(true), 100_000_000);
+        passed.join();
+      }
+      client.shutdownOutput();
+      await().until(session::hasGivenUp);
+      node.shards.get(0).releaseAll();
+
+      assertThat(client.readToEnd()).matches(":1\r\n\\$-1\r\n-TRYAGAIN overloaded: .*not run\r\n");
     }
   }
 

@@ -162,7 +162,8 @@ public final class InMemoryShard implements LocalShard {
         boolean stop;
         synchronized (InMemoryShard.this) {
           cause = failure;
-          reply = cause == null ? execute(request) : null;
+          reply =
+              cause != null ? null : request.isAbandoned() ? Request.ABANDONED : execute(request);
           if (reply instanceof Reply.Waits) {
             Waiter.Name name = new Waiter.Name(index, 0);
             names.put(request, name);

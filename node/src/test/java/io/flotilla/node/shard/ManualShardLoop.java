@@ -75,6 +75,13 @@ final class ManualShardLoop implements ShardLoop {
     }
   }
 
+  /** Runs the queued tasks, but not those that they post. */
+  void runQueued() {
+    for (int n = tasks.size(); n > 0; n--) {
+      runExclusively(tasks.remove());
+    }
+  }
+
   @Override
   public boolean isOnLoop() {
     return running;

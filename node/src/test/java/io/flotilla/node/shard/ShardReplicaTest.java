@@ -187,6 +187,7 @@ final class ShardReplicaTest {
     int relieved;
     boolean canKeepReading = true;
     boolean closed;
+    boolean gaveUp;
     @Nullable Request last;
 
     Client send(Request.Kind kind, String... args) {
@@ -211,6 +212,11 @@ final class ShardReplicaTest {
             @Override
             protected ReplyCapacity replyCapacity() {
               return closed ? ReplyCapacity.CLOSED : ReplyCapacity.ANY;
+            }
+
+            @Override
+            protected boolean isAbandoned() {
+              return gaveUp;
             }
           };
       canKeepReading = strand.submit(last);
@@ -663,6 +669,67 @@ final class ShardReplicaTest {
     assertThat(costly.received)
         .containsExactly("SETRANGE 20001", "INCR 2", "SETRANGE 20001", "INCR 3");
     assertThat(shard.queuedBytes()).isZero();
+  }
+
+  @Test
+  void commandsOfAClientThatHasGivenUpDoNotRun() {
+    leadWithBudget(3);
+    Client costly = client();
+    Client impatient = client();
+    home.now(() -> {
+      pipeline(costly, "SETRANGE a 20000 x");
+      pipeline(impatient, "INCR n", "get n", "INCR n");
+    });
+    home.pass();
+    impatient.gaveUp = true;
+    applyAll();
+    home.now(() -> pipeline(costly, "INCR n"));
+    applyAll();
+
+    assertThat(impatient.received).hasSize(3).allMatch(reply -> reply.endsWith("was not run"));
+    assertThat(costly.received).containsExactly("SETRANGE 20001", "INCR 1");
+    assertThat(shard.queuedBytes()).isZero();
+  }
+
+  /** The shard serves one client in each step, while three arrive. They wait for ten steps. */
+  @ParameterizedTest
+  @EnumSource(names = {"WRITE", "STALE_READ"})
+  void overloadedShardAnswersInTimeAndServesAPatientClient(Request.Kind kind) {
+    boolean writes = kind == Request.Kind.WRITE;
+    if (writes) {
+      leadWithBudget(3);
+    } else {
+      lead();
+      client().send(Request.Kind.WRITE, "SETRANGE", "large", "" + 4 * MIB, "x");
+      applyAll();
+    }
+    int steps = 200;
+    int patient = 3 * 20 + 1;
+    List<Client> clients = new ArrayList<>();
+    int answered = 0;
+    for (int step = 0; step < steps; step++) {
+      for (int i = 0; i < 3; i++) {
+        String line = writes ? "SETRANGE k" + clients.size() + " 20000 x" : "GETRANGE large 0 -1";
+        clients.add(client().send(kind, line.split(" ")));
+      }
+      home.pass();
+      advance(20);
+      if (writes && !log.proposed.isEmpty()) {
+        apply();
+      } else {
+        loop.runQueued();
+      }
+      home.pass();
+      for (int i = 3 * (step - 10); i >= 0 && i < 3 * (step - 9); i++) {
+        Client client = clients.get(i);
+        client.gaveUp = i != patient;
+        answered += client.received.size();
+        assertThat(i != patient || client.received.isEmpty()).as("it has to wait").isTrue();
+      }
+    }
+
+    assertThat(answered).isBetween(steps * 3 / 4, steps + 10);
+    assertThat(clients.get(patient).received).hasSize(1);
   }
 
   @Test
