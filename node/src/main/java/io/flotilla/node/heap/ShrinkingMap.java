@@ -1,6 +1,7 @@
 package io.flotilla.node.heap;
 
 import java.util.AbstractMap;
+import java.util.Collection;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Set;
@@ -11,8 +12,8 @@ import org.jspecify.annotations.Nullable;
  * A hash map that replaces its table once most entries are gone. The JDK's maps keep the table of
  * their largest size, which would outlive the reservations of those entries.
  *
- * <p>Its views are read-only. One thread at a time may write, and others may read meanwhile if the
- * underlying maps allow that.
+ * <p>Its views are read-only, and valid for one iteration. One thread at a time may write, and
+ * others may read meanwhile if the underlying maps allow that.
  */
 public final class ShrinkingMap<K, V> extends AbstractMap<K, V> {
   /** The table for this many entries is too small to matter. */
@@ -67,6 +68,16 @@ public final class ShrinkingMap<K, V> extends AbstractMap<K, V> {
   public void clear() {
     map = factory.get();
     peakSize = 0;
+  }
+
+  @Override
+  public Set<K> keySet() {
+    return Collections.unmodifiableSet(map.keySet());
+  }
+
+  @Override
+  public Collection<V> values() {
+    return Collections.unmodifiableCollection(map.values());
   }
 
   @Override

@@ -4,10 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 final class ShrinkingMapTest {
@@ -31,6 +35,18 @@ final class ShrinkingMapTest {
     List<Integer> copied = tables.stream().map(Map::size).limit(tables.size() - 1L).toList();
     assertThat(copied.stream().mapToInt(size -> size).sum()).isLessThan(count / 2);
     assertThat(copied.getLast()).isLessThan(256);
+  }
+
+  @Test
+  void streamsOfAConcurrentMapTolerateChanges() {
+    Map<Integer, Integer> shared = new ShrinkingMap<>(ConcurrentHashMap::new);
+    for (Supplier<Collection<Integer>> view :
+        List.<Supplier<Collection<Integer>>>of(shared::keySet, shared::values)) {
+      IntStream.range(0, 1000).forEach(i -> shared.put(i, i));
+
+      assertThat(view.get().stream().map(i -> shared.remove(999 - i) == null ? -1 : i).toList())
+          .hasSizeBetween(500, 999);
+    }
   }
 
   @Test
