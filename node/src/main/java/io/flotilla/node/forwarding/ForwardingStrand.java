@@ -8,7 +8,6 @@ import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.LocalReader;
-import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
@@ -186,15 +185,12 @@ public final class ForwardingStrand extends RunOwner {
   }
 
   /**
-   * Lets the leader drop the last run in flight if its client has given up. An earlier run is
+   * Lets the leader drop the last run in flight, because its client has given up. An earlier run is
    * needed, because its successor may run.
    */
   public void abandon() {
     Run last = window.last();
-    if (last != null
-        && queue.stream()
-            .limit(window.calls())
-            .allMatch(each -> Request.ABANDONED.equals(each.request.replyWithoutRunning()))) {
+    if (last != null) {
       forwarder.abandon(last);
     }
   }

@@ -46,7 +46,7 @@ public interface ConnectionHandler {
   /**
    * Called at most once, before {@link #inputEnded} or {@link #closed}, if the client has waited
    * for a reply and then closed the connection. One that closes as soon as it has sent its requests
-   * still wants them to run.
+   * still wants them to run. No further request follows.
    */
   default void gaveUp() {}
 

@@ -2,7 +2,6 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import java.util.ArrayDeque;
-import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
@@ -50,9 +49,8 @@ final class DecodingTurns {
     inPass = false;
     if (!waiting.isEmpty()) {
       waiting.add(waiting.remove()); // The first has just had the pass's time.
-      List<Runnable> turns = List.copyOf(waiting);
+      waiting.forEach(loop::execute);
       waiting.clear();
-      turns.forEach(Runnable::run);
     }
   }
 }

@@ -53,8 +53,11 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private static final int HALF_CLOSE_TIMEOUT_TICKS = 60;
 
-  /** A client that closes after this long without a request or a reply has timed out. */
-  private static final int GIVE_UP_TICKS = 3;
+  /**
+   * This much of a closed client's input waits for no other client, because its first replies make
+   * the socket fail. Redis runs about as much.
+   */
+  private static final int LAST_INPUT_BYTES = 32 << 10;
 
   /** How much buffered input is decoded before the loop serves its other sockets. */
   private static final int CHUNKS_PER_PASS = (256 << 10) / ReadAhead.CHUNK_BYTES;
@@ -208,9 +211,18 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   }
 
   private void checkGaveUp() {
-    if (!inputEnded && quietTicks >= GIVE_UP_TICKS && admission.hasRequestsInFlight()) {
+    if (state == State.OPEN
+        && !inputEnded
+        && quietTicks >= PipelineWindow.GIVE_UP_TICKS
+        && admission.hasRequestsInFlight()
+        && undecodedBytes() == 0
+        && socket().config().isAutoRead()) {
       handler().gaveUp();
     }
+  }
+
+  private long undecodedBytes() {
+    return decoder.unread() + readAhead.bytes();
   }
 
   @Override
@@ -325,7 +337,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
           admission.started(decoder.cost());
           handler().request(request, decoder.cost());
         }
-        if (count % DecodingTurns.TURN_REQUESTS == 0 && !loop.turns().mayContinue()) {
+        if (count % DecodingTurns.TURN_REQUESTS == 0
+            && !awaitsTurn
+            && !loop.turns().mayContinue()) {
           awaitsTurn = true;
           loop.turns().await(this::onTurn);
         }
@@ -416,9 +430,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     return state == State.OPEN
         && !stalled
         && !growing
-        && !awaitsTurn
         && !output().isFull()
-        && admission.acceptsRequests();
+        && admission.acceptsRequests()
+        && ((!awaitsTurn && admission.hasRoomInWindow())
+            || (inputEnded && undecodedBytes() <= LAST_INPUT_BYTES));
   }
 
   /**
@@ -427,7 +442,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    */
   private boolean mayBufferInDecoder() {
     return (stalled || readAhead.isNeededAt(decoder.position()))
-        && decoder.unread() + readAhead.bytes() < admission.maxBufferedBytes(blocked);
+        && undecodedBytes() < admission.maxBufferedBytes(blocked);
   }
 
   private boolean mayReadAhead() {

@@ -27,6 +27,9 @@ final class PipelineWindow {
   /** One second, which is long enough to include some timeouts of most clients. */
   static final int PERIOD_TICKS = 10;
 
+  /** A client that closes after waiting this long has timed out. */
+  static final int GIVE_UP_TICKS = 3;
+
   private int total = MAX_TOTAL;
 
   /** The connections that have at least {@link #MIN_PER_CONNECTION} requests in progress. */
@@ -34,10 +37,11 @@ final class PipelineWindow {
 
   private long answered;
   private long abandoned;
-  private int ticks;
+  private long ticks;
 
   /** One connection's requests in progress. */
   final class Share {
+    private final long openedTick = ticks;
     private int requests;
     private boolean closed;
 
@@ -63,7 +67,7 @@ final class PipelineWindow {
     void close() {
       if (requests >= MIN_PER_CONNECTION) {
         pipelines--;
-        abandoned += requests;
+        abandoned += ticks - openedTick >= GIVE_UP_TICKS ? requests : 0;
       }
       requests = 0;
       closed = true;
@@ -71,14 +75,13 @@ final class PipelineWindow {
   }
 
   void tick() {
-    if (++ticks < PERIOD_TICKS) {
+    if (++ticks % PERIOD_TICKS != 0) {
       return;
     }
     double factor =
         abandoned == 0 ? MAX_CHANGE_FACTOR : (double) answered / abandoned / ANSWERED_PER_ABANDONED;
     factor = Math.clamp(factor, 1 / MAX_CHANGE_FACTOR, MAX_CHANGE_FACTOR);
     total = Math.clamp((long) (total * factor), MIN_TOTAL, MAX_TOTAL);
-    ticks = 0;
     answered = 0;
     abandoned = 0;
   }

@@ -174,7 +174,11 @@ final class RequestAdmission {
   }
 
   boolean acceptsRequests() {
-    return inFlight < node.maxPerConnectionBytes() && wantedBytes == 0 && window.hasRoom();
+    return inFlight < node.maxPerConnectionBytes() && wantedBytes == 0;
+  }
+
+  boolean hasRoomInWindow() {
+    return window.hasRoom();
   }
 
   /** A blocked client's input can stay indefinitely, so it leaves half of the memory to others. */

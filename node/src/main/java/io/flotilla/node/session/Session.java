@@ -205,8 +205,17 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
+  /** Only requests for keys can be dropped, and no other request may run after a dropped one. */
   @Override
   public void gaveUp() {
+    if (waits.hasAny()) {
+      return;
+    }
+    for (ClientRequest request : replyQueue.requests()) {
+      if (request.reply() == null && (request.slot() < 0 || request.isSilent())) {
+        return;
+      }
+    }
     gaveUp = true;
     shards.abandon();
   }

@@ -58,6 +58,10 @@ final class SessionPauseReasons {
     return reasons.contains(reason);
   }
 
+  boolean hasAny() {
+    return !reasons.isEmpty();
+  }
+
   void begin(Reason reason) {
     reasons.add(reason);
     connection.stall();

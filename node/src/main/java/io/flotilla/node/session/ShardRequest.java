@@ -113,10 +113,9 @@ abstract class ShardRequest extends Request {
     return session.flow().capacity(clientRequest());
   }
 
-  /** A request for several shards must not run on only some of them. */
   @Override
   protected final boolean isAbandoned() {
-    return session.hasGivenUp() && !blocking && slot != NO_SLOT;
+    return session.hasGivenUp();
   }
 
   @Override
@@ -143,9 +142,6 @@ abstract class ShardRequest extends Request {
     if (reply instanceof Reply.Elsewhere elsewhere) {
       failed(new Failure.NotOwned(elsewhere.slot()));
       return;
-    }
-    if (session.hasGivenUp() && reply.equals(ABANDONED)) {
-      session.waits().begin(SessionPauseReasons.Reason.CLOSING); // Later commands may depend on it.
     }
     if (!measured
         && !(reply instanceof Reply.Simple)

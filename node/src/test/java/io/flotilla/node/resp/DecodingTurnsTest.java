@@ -13,6 +13,7 @@ final class DecodingTurnsTest implements ConnectionLoop {
   private static final int TURNS_PER_PASS = 10;
 
   private final Queue<Runnable> timers = new ArrayDeque<>();
+  private final Queue<Runnable> tasks = new ArrayDeque<>();
   private final List<Character> log = new ArrayList<>();
   private long nanos;
   private final DecodingTurns turns = new DecodingTurns(this, () -> nanos);
@@ -24,6 +25,9 @@ final class DecodingTurnsTest implements ConnectionLoop {
       assertThat(log).hasSize(pass * (TURNS_PER_PASS + 3));
       assertThat(log.subList(log.size() - TURNS_PER_PASS - 3, log.size())).contains('a', 'b', 'c');
       timers.remove().run();
+      while (!tasks.isEmpty()) {
+        tasks.remove().run();
+      }
     }
 
     for (char name : "abc".toCharArray()) {
@@ -41,7 +45,7 @@ final class DecodingTurnsTest implements ConnectionLoop {
 
   @Override
   public void execute(Runnable task) {
-    throw new AssertionError("a task does not end the pass");
+    tasks.add(task);
   }
 
   @Override

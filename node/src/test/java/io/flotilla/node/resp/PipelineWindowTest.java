@@ -62,19 +62,28 @@ final class PipelineWindowTest {
         share.answered();
         share.started();
       }
+      tick(PipelineWindow.PERIOD_TICKS - 1);
       share.close();
-      endPeriod();
+      tick(1);
     }
     assertThat(abandoned).isBetween(capacityPerPeriod / 20, capacityPerPeriod / 8);
 
-    for (int period = 0; period < 5; period++) {
-      endPeriod();
-    }
+    tick(5 * PipelineWindow.PERIOD_TICKS);
     assertThat(fill(window.new Share())).isEqualTo(MAX_TOTAL);
   }
 
-  private void endPeriod() {
-    for (int i = 0; i < PipelineWindow.PERIOD_TICKS; i++) {
+  @Test
+  void clientThatClosesAtOnceHasNotTimedOut() {
+    PipelineWindow.Share share = window.new Share();
+    fill(share);
+    share.close();
+    tick(PipelineWindow.PERIOD_TICKS);
+
+    assertThat(fill(window.new Share())).isEqualTo(MAX_TOTAL);
+  }
+
+  private void tick(int count) {
+    for (int i = 0; i < count; i++) {
       window.tick();
     }
   }

@@ -329,6 +329,15 @@ class RespServerTest {
     }
   }
 
+  @Test
+  void shortPipelineOfAClientThatClosesAtOnceIgnoresTheWindow() throws IOException {
+    try (Socket client = connect(requestMemory())) {
+      send(client, "HOLD\r\n".repeat(PipelineWindow.MAX_TOTAL + 1000));
+    }
+    await()
+        .until(() -> !sessions.isEmpty() && only().seen.get() == PipelineWindow.MAX_TOTAL + 1000);
+  }
+
   @ParameterizedTest
   @CsvSource({"HOLD, true, true", "HOLD, false, true", "PING, false, false"})
   void clientThatClosesAfterWaitingHasGivenUp(String command, boolean resets, boolean gaveUp)

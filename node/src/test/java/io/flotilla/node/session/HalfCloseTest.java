@@ -9,6 +9,8 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
@@ -52,23 +54,34 @@ class HalfCloseTest {
     }
   }
 
-  @Test
-  void clientThatClosesAfterWaitingRunsNothingAfterADroppedCommand() {
+  @ParameterizedTest
+  @CsvSource({
+    "INCR a;PING;INCR a, true",
+    "MULTI;INCR a;EXEC, true",
+    "INCR a;CLIENT GETNAME, false",
+    "INCR a;WAIT 5 0, false",
+    "INCR a;FLUSHALL, false",
+    "CLIENT REPLY OFF;INCR a, false"
+  })
+  void lateCloseAbandonsRequestsOnlyIfAllCanBeDropped(String requests, boolean abandons) {
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
-      client.raw("INCR a\r\nCLIENT GETNAME\r\n".repeat(3));
-      await().until(() -> node.shards.get(0).held() == 1);
-      Session session = node.context.clients().all().iterator().next();
-      for (int tick = 0; tick < 4; tick++) {
+      client.raw(requests.replace(";", "\r\n") + "\r\n");
+      await().until(() -> node.shards.get(0).held() > 0);
+      Session session = node.context.clients().all().getFirst();
+      for (int tick = 0; tick < 5; tick++) {
         CompletableFuture<Boolean> passed = new CompletableFuture<>();
         session.connection().loop().schedule(() -> passed.complete(true), 100_000_000);
         passed.join();
       }
       client.shutdownOutput();
-      await().until(session::hasGivenUp);
-      node.shards.get(0).releaseAll();
 
-      assertThat(client.readToEnd()).matches(":1\r\n\\$-1\r\n-TRYAGAIN overloaded: .*not run\r\n");
+      await()
+          .until(() ->
+              CompletableFuture.supplyAsync(
+                      session::hasInputEnded, session.connection().loop()::execute)
+                  .join());
+      assertThat(session.hasGivenUp()).isEqualTo(abandons);
     }
   }
 

@@ -162,8 +162,7 @@ public final class InMemoryShard implements LocalShard {
         boolean stop;
         synchronized (InMemoryShard.this) {
           cause = failure;
-          reply =
-              cause != null ? null : request.isAbandoned() ? Request.ABANDONED : execute(request);
+          reply = cause == null ? execute(request) : null;
           if (reply instanceof Reply.Waits) {
             Waiter.Name name = new Waiter.Name(index, 0);
             names.put(request, name);
