@@ -31,12 +31,12 @@ enum UseLoad {
   COORDINATION(Workload.READ_ACROSS, 500 << 10, 300, Pace.PROMPT, PRESENT),
   LARGE_COORDINATION(Workload.READ_ACROSS, 4 << 20, 30, Pace.PROMPT, PRESENT),
   LOCKS(Workload.LOCKED_KEYS, 1 << 10, 30, Pace.PROMPT, PRESENT),
-  KEPT_REPLIES(Workload.EXCHANGE, 1 << 20, 90, Pace.PROMPT, PRESENT),
+  KEPT_REPLIES(Workload.EXCHANGE, 1 << 20, 90, Pace.PROMPT, NEEDED),
   SCRIPTS(Workload.NEW_SCRIPTS, 256 << 10, 9, Pace.PROMPT, NEEDED),
   DIAGNOSTICS(Workload.LOGGED, 60 << 10, 9, Pace.PROMPT, NEEDED),
   SNAPSHOTS(Workload.OVERWRITE, 16 << 20, 3, Pace.PROMPT, PRESENT, Event.SNAPSHOTS),
   INDEXING(Workload.SEARCH, 64 << 10, 3, Pace.PROMPT, PRESENT),
-  SEARCH(Workload.SEARCH, 64 << 10, 30, Pace.PROMPT, PRESENT),
+  SEARCH(Workload.SEARCH, 64 << 10, 30, Pace.PROMPT, NEEDED),
   APPLYING(Workload.OVERWRITE, 16 << 20, 9, Pace.PROMPT, NEEDED);
 
   /** These clusters have no TLS. TlsPortTest checks the reservations of a port. */

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
@@ -40,6 +41,18 @@ final class DatabasesTest {
         .containsExactly(
             new DatabaseSize(0, 1, 0, 0, null),
             new DatabaseSize(2, 2, 1, shard.nowMillis + 100_000, null));
+  }
+
+  @Test
+  void fullHeapRefusesOnlyAMoveThatOpensADatabase() {
+    shard.raised().run(0, "MSET {k}a v {k}b v");
+    shard.run(2, "SET other v");
+    shard.budget = new EntryBudget(0, 1 << 20, 1 << 20, 1 << 20);
+
+    assertThat(shard.run(0, "MOVE {k}a 1")).contains("OOM");
+    assertThat(shard.read(0, "EXISTS {k}a")).isEqualTo(Reply.ONE);
+    shard.run(0, "MOVE {k}b 2");
+    assertThat(shard.read(2, "EXISTS {k}b")).isEqualTo(Reply.ONE);
   }
 
   @Test
