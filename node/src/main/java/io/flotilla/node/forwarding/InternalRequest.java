@@ -59,4 +59,9 @@ record InternalRequest(GroupId route, Kind kind, Call call, Consumer<Reply> call
 
   @Override
   public void onBackpressureReleased() {}
+
+  @Override
+  public boolean readsSocket() {
+    return false;
+  }
 }

@@ -385,6 +385,11 @@ final class ReceivedRun implements ConnectionListener {
   public void onBackpressureReleased() {}
 
   @Override
+  public boolean readsSocket() {
+    return false;
+  }
+
+  @Override
   public void whenDrained(Runnable task) {
     Link link = origin.link;
     boolean sharesBacklog = execute.numbers() != null && !link.isLocal();

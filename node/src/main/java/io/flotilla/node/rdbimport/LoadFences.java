@@ -40,6 +40,11 @@ final class LoadFences {
 
         @Override
         public void onBackpressureReleased() {}
+
+        @Override
+        public boolean readsSocket() {
+          return false;
+        }
       };
 
   /** Returns the strand for a request's work, or null if its token is not current. */

@@ -318,6 +318,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   }
 
   @Override
+  public boolean readsSocket() {
+    return !closed;
+  }
+
+  @Override
   public void whenDrained(Runnable task) {
     flow.whenCapacityAvailable(null, task);
   }

@@ -38,6 +38,9 @@ final class LoopBatcher implements Runnable {
 
   private final List<ShardStrand> stopped = new ArrayList<>();
 
+  /** Closed connections are removed from that list whenever it has doubled. */
+  private int stoppedAfterPurge;
+
   LoopBatcher(ShardReplica shard, ConnectionLoop loop) {
     this.shard = shard;
     this.loop = loop;
@@ -235,7 +238,11 @@ final class LoopBatcher implements Runnable {
     if (!shard.hasBackpressure()) {
       return true;
     }
-    if (!strand.stopped) {
+    if (!strand.stopped && strand.listener.readsSocket()) {
+      if (stopped.size() > 2 * stoppedAfterPurge) {
+        stopped.removeIf(each -> !each.listener.readsSocket());
+        stoppedAfterPurge = stopped.size();
+      }
       strand.stopped = true;
       stopped.add(strand);
     }
@@ -249,6 +256,7 @@ final class LoopBatcher implements Runnable {
     }
     List<ShardStrand> all = List.copyOf(stopped);
     stopped.clear();
+    stoppedAfterPurge = 0;
     for (ShardStrand strand : all) {
       strand.stopped = false;
       strand.listener.onBackpressureReleased();

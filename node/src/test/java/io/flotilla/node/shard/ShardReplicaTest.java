@@ -245,6 +245,11 @@ final class ShardReplicaTest {
       relieved++;
       canKeepReading = true;
     }
+
+    @Override
+    public boolean readsSocket() {
+      return !closed;
+    }
   }
 
   private static byte[][] argv(String... args) {
@@ -1822,6 +1827,26 @@ final class ShardReplicaTest {
     assertThat(a.relieved).isEqualTo(1);
     a.set("x", "1");
     assertThat(a.canKeepReading).isTrue();
+  }
+
+  @Test
+  void backpressureKeepsNoClosedConnections() {
+    with(settings().withQueuedBytes(100, 200, 50_000));
+    lead();
+    Client open = client().set("a", "v");
+    home.pass();
+    open.set("b", "v");
+    List<Client> others = new ArrayList<>();
+    for (int i = 0; i < 100; i++) {
+      others.add(client().set("k" + i, "v"));
+      others.getLast().closed = true;
+    }
+    assertThat(others).noneMatch(each -> each.canKeepReading);
+
+    applyAll();
+
+    assertThat(open.relieved).isEqualTo(1);
+    assertThat(others).filteredOn(each -> each.relieved > 0).hasSizeLessThan(3);
   }
 
   @Test

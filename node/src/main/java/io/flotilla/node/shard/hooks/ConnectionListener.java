@@ -19,6 +19,14 @@ public interface ConnectionListener {
   void onBackpressureReleased();
 
   /**
+   * Whether it still needs {@link #onBackpressureReleased}. If not, a shard must not keep it, and
+   * its requests, for as long as the backpressure lasts.
+   */
+  default boolean readsSocket() {
+    return true;
+  }
+
+  /**
    * Runs the task on the connection's loop once the connection and the node have capacity for more
    * replies, or the connection has closed; immediately if that is already the case. Prefer {@code
    * Request.whenCapacityAvailable} if the task continues with a known request.
