@@ -14,7 +14,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class CpuThrottle implements AutoCloseable {
   /** The default period of a container's quota. */
-  private static final Duration PERIOD = Duration.ofMillis(100);
+  static final Duration PERIOD = Duration.ofMillis(100);
 
   /** The kernel reports CPU time in steps of this size. */
   private static final Duration POLL_INTERVAL = Duration.ofMillis(10);

@@ -2,6 +2,7 @@ package io.flotilla.chaos.nemesis;
 
 import io.flotilla.chaos.check.OverloadTargets;
 import io.flotilla.chaos.cluster.Cluster;
+import io.flotilla.chaos.cluster.CpuLoad;
 import io.flotilla.chaos.cluster.CpuThrottle;
 import io.flotilla.chaos.cluster.Terms;
 import io.flotilla.chaos.load.PipelinedLoad;
@@ -50,11 +51,16 @@ final class LoadFaults {
       }
       context.allowExit(node);
       cluster.kill(node);
+      List<Long> stopped;
+      // The nodes share a host, so the others would otherwise get the stopped one's CPU time.
+      try (CpuLoad unused = new CpuLoad(usedCores)) {
+        stopped = measure(load);
+      }
       String fault =
           String.format(
               Locale.ROOT, "%s used %.2f cores", Target.LEADER.describe(victim), usedCores);
       return new Injected(
-          context.report(fault, OverloadTargets.checkThrottle(throttled, measure(load))),
+          context.report(fault, OverloadTargets.checkThrottle(throttled, stopped)),
           Duration.ZERO,
           () -> context.start(node));
     }
