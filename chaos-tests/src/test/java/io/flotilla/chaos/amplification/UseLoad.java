@@ -39,9 +39,9 @@ enum UseLoad {
   SEARCH(Workload.SEARCH, 64 << 10, 30, Pace.PROMPT, NEEDED),
   APPLYING(Workload.OVERWRITE, 16 << 20, 9, Pace.PROMPT, NEEDED);
 
-  /** These clusters have no TLS. TlsPortTest checks the reservations of a port. */
+  /** These clusters have no TLS and no imports. TlsPortTest and NodeMemoryTest check those. */
   private static final List<String> WITHOUT_LOAD =
-      List.of("HANDSHAKES", "PEER_HANDSHAKES", "ADMIN_HANDSHAKES");
+      List.of("HANDSHAKES", "PEER_HANDSHAKES", "ADMIN_HANDSHAKES", "IMPORTS");
 
   /** The names of all uses that the tests cover. */
   static List<String> coveredUses() {

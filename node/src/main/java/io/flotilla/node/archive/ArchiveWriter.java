@@ -4,6 +4,9 @@ import io.flotilla.node.archive.format.ArchiveKeys;
 import io.flotilla.node.archive.format.ArchiveObjects;
 import io.flotilla.node.archive.store.ArchiveStore;
 import io.flotilla.node.archive.store.MissingObjectException;
+import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import java.io.IOException;
 
 /**
@@ -20,11 +23,17 @@ record ArchiveWriter(
     ArchiveKeys keys,
     long generation,
     int maxObjectBytes,
-    ArchiveCounters counters) {
+    ArchiveCounters counters,
+    MemoryPool pool) {
+  /** An object is read, compressed, framed and sent. */
+  private static final long COPIES = 4;
 
   void write(String key, byte[] content) throws IOException {
-    requireMarker();
-    ArchiveObjects.write(store, key, content);
+    try (Reservation memory = pool.open(MemoryUse.SNAPSHOTS)) {
+      memory.add(COPIES * content.length); // The number of uploads is limited.
+      requireMarker();
+      ArchiveObjects.write(store, key, content);
+    }
     counters.uploadedBytes.add(content.length);
   }
 

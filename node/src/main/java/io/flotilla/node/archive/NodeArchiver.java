@@ -7,6 +7,7 @@ import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.proto.archiving.NodeProgress;
 import io.flotilla.proto.archiving.ProbeRequest;
@@ -66,6 +67,7 @@ public final class NodeArchiver implements AutoCloseable {
 
   private final ArchiveContext context;
   private final long maxObjectBytes;
+  private final MemoryPool pool;
   private final Host host;
   private final RetainedLogs retained;
   private final StoreCalls calls = new StoreCalls();
@@ -95,6 +97,7 @@ public final class NodeArchiver implements AutoCloseable {
       HeapPlan heap) {
     this.maxObjectBytes =
         Math.min(ArchiveObjects.SPLIT_BYTES, heap.bytes(HeapShare.ARCHIVE_OBJECT));
+    this.pool = heap.pool();
     this.context = context;
     this.host = host;
     this.retained = retained;
@@ -204,7 +207,8 @@ public final class NodeArchiver implements AutoCloseable {
         keys,
         active.getGeneration(),
         (int) maxObjectBytes,
-        context.counters());
+        context.counters(),
+        pool);
   }
 
   private void endGeneration(ArchiveWriter ended) {

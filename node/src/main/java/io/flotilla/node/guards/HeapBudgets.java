@@ -12,7 +12,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
@@ -83,7 +82,6 @@ final class HeapBudgets implements EntryBudgets {
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final Predicate<GroupId> leads;
   private final MemoryPool pool;
-  private final AtomicLong importBytes = new AtomicLong();
   private volatile long readBytes;
   private volatile boolean wasFull;
 
@@ -215,7 +213,7 @@ final class HeapBudgets implements EntryBudgets {
     long used = 0;
     long uncommitted = 0;
     long locked = 0;
-    long reserved = node.equals(self) ? importBytes.get() : 0;
+    long reserved = node.equals(self) ? pool.reservedBytes(MemoryUse.IMPORTS) : 0;
     long uncounted = report.uncountedBytes();
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
@@ -263,15 +261,6 @@ final class HeapBudgets implements EntryBudgets {
 
   long spareBytes() {
     return headroomOf(self, 0).spareBytes();
-  }
-
-  boolean reserveForImport(long bytes) {
-    importBytes.addAndGet(bytes);
-    if (bytes > 0 && spareBytes() < 0) {
-      importBytes.addAndGet(-bytes);
-      return false;
-    }
-    return true;
   }
 
   /**

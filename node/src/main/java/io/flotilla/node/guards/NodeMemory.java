@@ -5,6 +5,7 @@ import io.flotilla.node.heap.HeapGauge;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.EntryBudgets;
 import io.flotilla.node.shard.hooks.MemoryReport;
@@ -17,6 +18,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
@@ -56,6 +58,11 @@ public final class NodeMemory implements HeapGauge {
   /** How long a request for collections lasts. */
   private static final Duration COLLECT_FOR = Duration.ofMillis(500);
 
+  /** How long an import waits for the memory of other work, and how often it checks. */
+  static final Duration IMPORT_WAIT = Duration.ofSeconds(10);
+
+  private static final Duration IMPORT_POLL = Duration.ofMillis(10);
+
   /** Longer than a burst of requests keeps a heap full. */
   static final Duration GIVE_UP_LEADERSHIP_AFTER = Duration.ofSeconds(15);
 
@@ -89,6 +96,7 @@ public final class NodeMemory implements HeapGauge {
   private final MaxmemoryLimit limit;
   private final MemoryGuard guard;
   private final HeapBudgets budgets;
+  private final Reservation imports;
   private volatile Consumer<MemoryReport> peers = report -> {};
 
   // Guarded by this.
@@ -131,6 +139,7 @@ public final class NodeMemory implements HeapGauge {
       LongSupplier nanoTime) {
     this.self = self;
     this.heap = heap;
+    this.imports = heap.pool().open(MemoryUse.IMPORTS);
     this.plan = new HeapPlan(heap.maxBytes(), heap.pool());
     this.thresholdBytes = heap.maxBytes() / 100 * thresholdPercent;
     this.sizes = sizes;
@@ -322,9 +331,6 @@ public final class NodeMemory implements HeapGauge {
             limit.capacity().maxCachedLogBytes(plan, shardBytes.size())
                 - cachedLogBytes.getAsLong());
     resizePool(shardBytes.size(), logGrowthBytes);
-    // Chunks become data, for which the budget of their entry must have room.
-    long reservedBytes =
-        heap.pool().reservedBytes() - heap.pool().reservedBytes(MemoryUse.APPLYING);
     long confirmedBytes = dataBytes + uncounted.confirmedBytes();
     guard.update(
         confirmedBytes, Math.max(0, logGrowthBytes - heap.maxBytes() / LOG_MARGIN_FRACTION));
@@ -334,7 +340,7 @@ public final class NodeMemory implements HeapGauge {
             heap.maxBytes(),
             thresholdBytes,
             guard.ceilingBytes(),
-            Math.max(uncounted.maxBytes(), overhead.bytes() + reservedBytes)
+            Math.max(uncounted.maxBytes(), overhead.bytes() + workBytes())
                 + logGrowthBytes
                 + dataBytes
                 - counted,
@@ -421,8 +427,26 @@ public final class NodeMemory implements HeapGauge {
     return Math.max(0, budgets.spareBytes());
   }
 
-  /** Reserves heap for an import and returns whether it fits. A negative amount releases it. */
+  /**
+   * Reserves heap for an import or a backup, and returns whether it fits beside the data. Blocks
+   * for a limited time while other work has that memory. A negative amount releases it.
+   */
   public boolean reserveForImport(long bytes) {
-    return budgets.reserveForImport(bytes);
+    imports.add(bytes); // so that no further work takes it
+    long startNanos = nanoTime.getAsLong();
+    while (bytes > 0 && budgets.spareBytes() < workBytes()) {
+      if (budgets.spareBytes() < 0 || nanoTime.getAsLong() - startNanos >= IMPORT_WAIT.toNanos()) {
+        imports.add(-bytes);
+        return false;
+      }
+      LockSupport.parkNanos(IMPORT_POLL.toNanos());
+    }
+    return true;
+  }
+
+  /** Omits chunks and imported values. They become data, for which budgets must have room. */
+  private long workBytes() {
+    MemoryPool pool = heap.pool();
+    return pool.reservedBytes() - pool.reservedBytes(MemoryUse.APPLYING) - imports.bytes();
   }
 }

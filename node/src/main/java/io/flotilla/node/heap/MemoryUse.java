@@ -70,8 +70,11 @@ public enum MemoryUse {
   /** SLOWLOG, COMMANDLOG, ACL LOG, and the lines that wait for monitors. */
   DIAGNOSTICS(Kind.CLIENT),
 
-  /** The output of snapshots and slot exports that has not spilled to disk. */
+  /** The output of snapshots and slot exports that has not spilled to disk, and uploads. */
   SNAPSHOTS(Kind.CLIENT),
+
+  /** The large values that imports and backups decode. */
+  IMPORTS(Kind.CLIENT),
 
   /** The buffers and caches of search indexes. */
   INDEXING(Kind.CLIENT),

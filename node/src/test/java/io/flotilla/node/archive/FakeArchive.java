@@ -9,6 +9,7 @@ import io.flotilla.node.archive.store.TransientStoreException;
 import io.flotilla.node.backup.PinnedShards;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.archiving.NodeProgress;
@@ -109,7 +110,9 @@ final class FakeArchive implements ArchiveCluster {
   private FakeArchive(Store store) {
     this.store = store;
     stores.putAll(Map.of("n1", store, "n2", store));
-    writer = new ArchiveWriter(store, keys, GENERATION, 1000, context.counters());
+    writer =
+        new ArchiveWriter(
+            store, keys, GENERATION, 1000, context.counters(), new MemoryPool(1 << 30));
     guard = new HistoryGuard(writer, context);
     reported.addShardsBuilder().setGroupId(GROUP.toString());
     store.objects.put(keys.marker(GENERATION), new byte[0]);

@@ -6,6 +6,7 @@ import static io.flotilla.node.guards.CollectionKind.PARTIAL;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.node;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.MaxmemoryLimitTest.Size;
@@ -25,6 +26,7 @@ import java.util.Deque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -602,6 +604,34 @@ final class NodeMemoryTest {
 
     store(0, 900);
     assertThat(a.memory.isFull()).isFalse();
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {true, false})
+  void importWaitsForTheMemoryOfClientsAndKeepsItFromThem(boolean isReleased) {
+    Node a = new Node('a', 2048);
+    Reservation replies = a.pool.open(MemoryUse.REPLIES);
+    assertThat(replies.tryAdd(1024 * MIB)).isTrue();
+
+    CompletableFuture<Boolean> reserved =
+        CompletableFuture.supplyAsync(
+            () -> a.memory.reserveForImport(1024 * MIB), Thread::startVirtualThread);
+    await().until(() -> a.pool.reservedBytes(MemoryUse.IMPORTS) > 0);
+    assertThat(a.pool.open(MemoryUse.LARGE_REQUESTS).tryAdd(100 * MIB)).isFalse();
+    assertThat(reserved).isNotDone();
+
+    if (isReleased) {
+      replies.close();
+    } else {
+      await()
+          .pollInSameThread()
+          .until(() -> {
+            nanos += NodeMemory.IMPORT_WAIT.toNanos();
+            return reserved.isDone();
+          });
+    }
+    assertThat(reserved.join()).isEqualTo(isReleased);
+    assertThat(a.pool.reservedBytes(MemoryUse.IMPORTS)).isEqualTo(isReleased ? 1024 * MIB : 0);
   }
 
   @Test
