@@ -38,6 +38,7 @@ final class MutatedClasses extends ClassLoader {
   MutatedClasses(List<Mutation> mutations, Path directory) throws IOException {
     super(MutatedClasses.class.getClassLoader());
     this.directory = directory;
+    setDefaultAssertionStatus(true); // Maven enables them only in its own class loader.
     List<String> arguments =
         new ArrayList<>(
             List.of(
