@@ -87,7 +87,7 @@ final class EventLoopWorkTest {
   /** With a pass over the reply queue for each parked request, the loop hangs for many minutes. */
   @Test
   void longParkedPipelineKeepsLoopResponsiveAndRunsInOrder() {
-    int commands = 50_000;
+    int commands = 32_000; // nearly all that one loop has in progress
     var shard = node.shards.getFirst();
     shard.hold();
     shard.failWith(new Failure.NotReady("just elected"));
