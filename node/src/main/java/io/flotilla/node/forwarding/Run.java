@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 final class Run implements Runnable {
   final RunOwner owner;
   final GroupId group;
-  final List<Call> calls;
+  List<Call> calls;
   final long bytes;
   final boolean logged;
   final boolean blocking;
@@ -35,6 +35,9 @@ final class Run implements Runnable {
   boolean ended;
 
   boolean returned;
+
+  /** See {@link RunChain#allowsSuccessor}. Set when it returns. */
+  boolean allowsSuccessor;
 
   /** When it fails unless a leader is working on it. */
   long deadlineNanos;
@@ -147,8 +150,11 @@ final class Run implements Runnable {
     return failure != null && !failure.definitelyNotApplied();
   }
 
+  /** Its successor may refer to it for longer, but its requests and replies have no reservation. */
   @Override
   public void run() {
     owner.finished(this);
+    calls = List.of();
+    outcomes = List.of();
   }
 }

@@ -123,7 +123,7 @@ final class Sender {
     Run before = run.predecessor;
     if (before != null && !before.returned) {
       before.successor = run;
-    } else if (before != null && !RunChain.allowsSuccessor(before)) {
+    } else if (before != null && !before.allowsSuccessor) {
       finish(run, RunChain.NOT_RUN);
       return;
     }
@@ -503,7 +503,8 @@ final class Sender {
     if (run.logged && (after == null || after.firstNumber == 0)) {
       numbered.remove(run);
     }
-    if (after != null && !RunChain.allowsSuccessor(run)) {
+    run.allowsSuccessor = RunChain.allowsSuccessor(run);
+    if (after != null && !run.allowsSuccessor) {
       stopSending(after);
       RunChain.cancel(after, run);
     }

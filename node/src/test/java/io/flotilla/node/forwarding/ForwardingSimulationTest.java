@@ -223,6 +223,32 @@ final class ForwardingSimulationTest {
   }
 
   @Test
+  void returnedRunKeepsNoRequestOrReplyForItsSuccessor() {
+    History history = new History(1, message -> message);
+    History.Client client = history.new Client(history.origins.anyNode());
+    List<Reply> replies = new ArrayList<>();
+    RunOwner owner =
+        new RunOwner(client.loop, 1) {
+          @Override
+          void finished(Run run) {
+            run.outcomes.forEach(outcome -> replies.add(outcome.reply()));
+          }
+
+          @Override
+          void served() {}
+        };
+    List<Call> calls = List.of(history.new Operation(client, Kind.READ, "STRLEN a").call());
+    Run run = new Run(owner, history.origins.replicas.group(), calls, 9, false, false, 0, null);
+    run.addOutcomes(List.of(Message.Outcome.of(Reply.ONE)), 1);
+
+    run.run();
+
+    assertThat(replies).containsExactly(Reply.ONE);
+    assertThat(run.calls).isEmpty();
+    assertThat(run.outcomes).isEmpty();
+  }
+
+  @Test
   void readsOfAClosedConnectionAreNotSentButItsWritesAre() {
     History history = new History(1, message -> message);
     history.writeWithoutFaults("SET a b");
