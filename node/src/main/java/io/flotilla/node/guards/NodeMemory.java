@@ -435,7 +435,9 @@ public final class NodeMemory implements HeapGauge {
     imports.add(bytes); // so that no further work takes it
     long startNanos = nanoTime.getAsLong();
     while (bytes > 0 && budgets.spareBytes() < workBytes()) {
-      if (budgets.spareBytes() < 0 || nanoTime.getAsLong() - startNanos >= IMPORT_WAIT.toNanos()) {
+      if (budgets.spareBytes() < 0
+          || nanoTime.getAsLong() - startNanos >= IMPORT_WAIT.toNanos()
+          || Thread.currentThread().isInterrupted()) {
         imports.add(-bytes);
         return false;
       }
