@@ -191,7 +191,9 @@ record HeapCensus(
     }
 
     void addRoot(int object) {
-      add(object, HeapDump.NULL);
+      if (object != HeapDump.NULL) { // A dump can show an object before its constructor has ended.
+        add(object, HeapDump.NULL);
+      }
     }
 
     private void add(int object, int parent) {
