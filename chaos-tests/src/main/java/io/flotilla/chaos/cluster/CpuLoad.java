@@ -3,34 +3,36 @@ package io.flotilla.chaos.cluster;
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 
 /** Keeps a share of one core busy, in the periods of a {@link CpuThrottle}. */
-public final class CpuLoad implements AutoCloseable {
-  private final CompletableFuture<Void> running;
-  private volatile boolean closed;
+public final class CpuLoad {
+  private CpuLoad() {}
 
-  /** Starts to use this share of a core. */
-  public CpuLoad(double cores) {
-    running =
+  /** Runs the task while another thread uses this share of a core. */
+  public static <T> T during(double cores, Supplier<T> task) {
+    AtomicBoolean ended = new AtomicBoolean();
+    CompletableFuture<Void> running =
         CompletableFuture.runAsync(
-            () -> run(cores), task -> Thread.ofPlatform().name("load").daemon(true).start(task));
+            () -> run(cores, ended), Thread.ofPlatform().name("load").daemon(true)::start);
+    try {
+      return task.get();
+    } finally {
+      ended.set(true);
+      running.join();
+    }
   }
 
-  private void run(double cores) {
+  private static void run(double cores, AtomicBoolean ended) {
     ThreadMXBean threads = ManagementFactory.getThreadMXBean();
     long startNanos = System.nanoTime();
-    while (!closed) {
+    while (!ended.get()) {
       PeerNetwork.pause(CpuThrottle.PERIOD);
       long dueNanos = (long) (cores * (System.nanoTime() - startNanos));
       while (threads.getCurrentThreadCpuTime() < dueNanos) {
         Thread.onSpinWait();
       }
     }
-  }
-
-  @Override
-  public void close() {
-    closed = true;
-    running.join();
   }
 }

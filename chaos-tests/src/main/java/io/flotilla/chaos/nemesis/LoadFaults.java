@@ -51,11 +51,8 @@ final class LoadFaults {
       }
       context.allowExit(node);
       cluster.kill(node);
-      List<Long> stopped;
       // The nodes share a host, so the others would otherwise get the stopped one's CPU time.
-      try (CpuLoad unused = new CpuLoad(usedCores)) {
-        stopped = measure(load);
-      }
+      List<Long> stopped = CpuLoad.during(usedCores, () -> measure(load));
       String fault =
           String.format(
               Locale.ROOT, "%s used %.2f cores", Target.LEADER.describe(victim), usedCores);
