@@ -38,7 +38,7 @@ public enum MemoryUse {
   RESULTS(Kind.CLIENT),
 
   /** Subscriptions, and the subscriber counts of other nodes. */
-  SUBSCRIPTIONS(Kind.STATE),
+  SUBSCRIPTIONS(Kind.LASTING),
 
   /** Messages that are not delivered, or that are kept for disconnected nodes. */
   PUBSUB(Kind.CLIENT),
@@ -95,6 +95,9 @@ public enum MemoryUse {
 
     /** State that cannot wait for memory may take half of an idle pool. */
     STATE(1, 64),
+
+    /** State that a client cannot do without, and that no retry would get, may take four fifths. */
+    LASTING(4, 64),
 
     /** Work that completes accepted requests may take four fifths of an idle pool. */
     COMPLETION(4, 256);
