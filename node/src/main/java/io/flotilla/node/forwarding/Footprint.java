@@ -1,5 +1,6 @@
 package io.flotilla.node.forwarding;
 
+import io.flotilla.node.forwarding.IncomingMessage.LongString;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.statemachine.apply.ReplyRecorder;
@@ -34,8 +35,9 @@ record Footprint(long bytes, long heapBytes, long decodingBytes) {
       result.outcomes().forEach(each -> ReplyParts.forEachString(each.reply(), strings::add));
     }
     long heapBytes = bytes + objectBytes + strings.paddingBytes;
-    // Decoding frees the pieces, so only one string is on the heap twice.
-    return new Footprint(bytes, heapBytes, heapBytes + (isLarge(bytes) ? strings.maxLength : 0));
+    // Decoding frees the pieces and copies no long string, so one other is on the heap twice.
+    return new Footprint(
+        bytes, heapBytes, heapBytes + (isLarge(bytes) ? strings.maxCopiedLength : 0));
   }
 
   /** Assumes the worst, given only the size by content. */
@@ -54,11 +56,13 @@ record Footprint(long bytes, long heapBytes, long decodingBytes) {
 
   private static final class Strings {
     long paddingBytes;
-    long maxLength;
+    long maxCopiedLength;
 
     void add(byte[] string) {
       paddingBytes += HeapSize.paddingOf(string.length);
-      maxLength = Math.max(maxLength, string.length);
+      if (string.length < LongString.MIN_BYTES) {
+        maxCopiedLength = Math.max(maxCopiedLength, string.length);
+      }
     }
   }
 }

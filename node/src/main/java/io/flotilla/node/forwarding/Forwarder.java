@@ -240,8 +240,8 @@ public final class Forwarder implements AutoCloseable {
         run.logged
             ? Math.clamp(replyBytes.getAsLong(), maxReadReplyBytes, MAX_LOGGED_REPLY_BYTES)
             : maxReadReplyBytes;
-    // A string from another node is on the heap twice while it is decoded.
-    return isLocal ? bytes : Math.min(bytes, pool.maxReservationBytes() / 2);
+    // Many strings may take twice their length. A read then fails, but a write would have run.
+    return isLocal ? bytes : Math.min(bytes, pool.maxReservationBytes() / (run.logged ? 2 : 1));
   }
 
   /** The term for one attempt of a run of reads. A cached term would confirm stale reads. */

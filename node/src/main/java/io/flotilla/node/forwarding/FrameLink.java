@@ -2,6 +2,7 @@ package io.flotilla.node.forwarding;
 
 import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
+import io.flotilla.node.forwarding.IncomingMessage.LongString;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.heap.MemoryPool;
@@ -22,8 +23,8 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.function.Consumer;
-import java.util.function.IntConsumer;
 import java.util.function.Supplier;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,8 +35,9 @@ import org.slf4j.LoggerFactory;
  * <pre>
  *   FORWARD        := message*                  the small messages of one pass of the loop
  *   FORWARD_PIECE  := remaining:u32 byte*       part of one large message; remaining includes it
- *   FORWARD_SIZE   := bytes:u64 [heap_bytes:u64 decoding_bytes:u64 credit:u64]
+ *   FORWARD_SIZE   := bytes:u64 [heap_bytes:u64 decoding_bytes:u64 credit:u64 long_string*]
  *                                               optional, before a first piece; see Footprint
+ *   long_string    := offset:u64 length:u64     see IncomingMessage
  *   FORWARD_CREDIT                              see ResultWindow
  * </pre>
  *
@@ -74,6 +76,9 @@ final class FrameLink implements Link {
   /** A large message, and the credit that it uses at its origin. */
   private record Large(Message message, Footprint size, long creditBytes) {}
 
+  /** A large message's bytes, of which it shares some with the message. */
+  private record Encoded(ByteString bytes, long sharedBytes, List<LongString> longStrings) {}
+
   private final PeerConnection connection;
   private final MemoryPool pool;
   private final ConnectionLoop home;
@@ -100,6 +105,7 @@ final class FrameLink implements Link {
   private Footprint announced = Footprint.atMost(0);
 
   private long announcedCreditBytes;
+  private final List<LongString> announcedStrings = new ArrayList<>(0);
 
   /** Null at an origin. */
   private RunMemory.@Nullable Account runMemory;
@@ -291,23 +297,22 @@ final class FrameLink implements Link {
     Footprint size = first.size;
     offLoop(
         () -> {
-          long[] sharedBytes = {0};
-          ByteString encoded = encodeLarge(first.message, bytes -> sharedBytes[0] += bytes);
+          Encoded encoded = encodeLarge(first.message);
+          LongStream.Builder numbers = LongStream.builder();
+          numbers.add(size.bytes()).add(size.heapBytes()).add(size.decodingBytes());
+          numbers.add(first.creditBytes);
+          encoded.longStrings.forEach(each -> numbers.add(each.offset()).add(each.length()));
           return () -> {
-            addCopied(encoded.size() - sharedBytes[0]);
-            sendNumbers(
-                FrameKind.FORWARD_SIZE,
-                size.bytes(),
-                size.heapBytes(),
-                size.decodingBytes(),
-                first.creditBytes);
-            sendPieces(encoded);
+            addCopied(encoded.bytes.size() - encoded.sharedBytes);
+            sendNumbers(FrameKind.FORWARD_SIZE, numbers.build().toArray());
+            sendPieces(encoded.bytes);
           };
         },
         () -> {});
   }
 
-  private static ByteString encodeLarge(Message message, IntConsumer onShared) {
+  /** Its parts alternate between copied bytes and a shared array. */
+  private static Encoded encodeLarge(Message message) {
     List<ByteString> parts = new ArrayList<>();
     ByteSink sink = new ByteSink(2 * MIN_SHARED_BYTES);
     MessageCodec.encode(
@@ -320,12 +325,22 @@ final class FrameLink implements Link {
           } else {
             parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
             parts.add(UnsafeByteOperations.unsafeWrap(bytes));
-            onShared.accept(bytes.length);
             sink.clear();
           }
         });
     parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
-    return ByteString.copyFrom(parts);
+    List<LongString> longStrings = new ArrayList<>(0);
+    long sharedBytes = 0;
+    for (int i = 1, offset = 0; i < parts.size(); i += 2) {
+      offset += parts.get(i - 1).size();
+      int length = parts.get(i).size();
+      if (length >= LongString.MIN_BYTES) {
+        longStrings.add(new LongString(offset, length));
+      }
+      offset += length;
+      sharedBytes += length;
+    }
+    return new Encoded(ByteString.copyFrom(parts), sharedBytes, longStrings);
   }
 
   private void sendPieces(ByteString rest) {
@@ -365,11 +380,15 @@ final class FrameLink implements Link {
       throw new MalformedFrameException("invalid size of a message");
     }
     long bytes = body.getLong();
+    announcedStrings.clear();
     if (body.remaining() < 3 * Long.BYTES) {
       announced = Footprint.atMost(bytes);
     } else {
       announced = new Footprint(bytes, body.getLong(), body.getLong());
       announcedCreditBytes = body.getLong();
+      while (body.remaining() >= 2 * Long.BYTES) {
+        announcedStrings.add(new LongString((int) body.getLong(), (int) body.getLong()));
+      }
     }
   }
 
@@ -402,15 +421,17 @@ final class FrameLink implements Link {
   }
 
   private IncomingMessage begin(int encodedBytes, ByteBuffer firstPiece) {
-    IncomingMessage message = new IncomingMessage(encodedBytes);
     Footprint size = announced.bytes() == 0 ? Footprint.atMost(encodedBytes) : announced;
-    if (runMemory != null) {
-      try {
+    IncomingMessage message;
+    try {
+      message = new IncomingMessage(encodedBytes, announcedStrings);
+      if (runMemory != null) {
         message.reserve(runMemory, size, firstPiece);
-      } catch (CorruptException e) {
-        throw malformed(e);
       }
-    } else {
+    } catch (CorruptException e) {
+      throw malformed(e);
+    }
+    if (runMemory == null) {
       message.count(pool.open(MemoryUse.REPLIES), size);
       if (grants != null) {
         grants.release(announcedCreditBytes);
@@ -418,6 +439,7 @@ final class FrameLink implements Link {
     }
     announced = Footprint.atMost(0);
     announcedCreditBytes = 0;
+    announcedStrings.clear();
     return message;
   }
 

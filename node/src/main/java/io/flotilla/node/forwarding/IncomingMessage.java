@@ -5,25 +5,53 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
+import java.util.List;
 import java.util.Queue;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A large message whose pieces are arriving. A run reserves its memory with its first piece; if it
- * is rejected, its pieces are discarded.
+ * is rejected, its pieces are discarded. A {@link LongString} is received into one array, which the
+ * decoded message takes over.
  *
  * <p>Confined to the home loop, except that one other thread reads the complete message.
  */
 final class IncomingMessage {
-  private final Queue<byte[]> pieces = new ArrayDeque<>();
+  /** The position of a string of at least {@link #MIN_BYTES} in an encoded message. */
+  record LongString(int offset, int length) {
+    static final int MIN_BYTES = 1 << 20;
+
+    int end() {
+      return offset + length;
+    }
+  }
+
+  private final ArrayDeque<byte[]> pieces = new ArrayDeque<>();
+
+  /** Those that are not complete, in the order of their offsets. */
+  private final Queue<LongString> longStrings;
+
   private final int encodedBytes;
   private int missingBytes;
   private @Nullable Consumer<Link> rejection;
   private Runnable release = () -> {};
   private Consumer<Runnable> delivery = Runnable::run;
 
-  IncomingMessage(int encodedBytes) {
+  /**
+   * Starts a message.
+   *
+   * @throws CorruptException if the strings overlap, or lie outside the message
+   */
+  IncomingMessage(int encodedBytes, List<LongString> longStrings) {
+    int end = 0;
+    for (LongString each : longStrings) {
+      if (each.offset < end || each.length <= 0 || each.length > encodedBytes - each.offset) {
+        throw new CorruptException("invalid position of a string: " + each);
+      }
+      end = each.end();
+    }
+    this.longStrings = new ArrayDeque<>(longStrings);
     this.encodedBytes = encodedBytes;
     this.missingBytes = encodedBytes;
   }
@@ -71,17 +99,40 @@ final class IncomingMessage {
   }
 
   void add(ByteBuffer piece) {
-    missingBytes -= piece.remaining();
-    if (rejection == null) {
-      byte[] copy = new byte[piece.remaining()];
-      piece.get(copy);
-      pieces.add(copy);
+    if (rejection != null) {
+      missingBytes -= piece.remaining();
+      return;
+    }
+    while (piece.hasRemaining()) {
+      missingBytes -= copyPart(piece, encodedBytes - missingBytes);
     }
   }
 
-  /** The complete message. Reading frees its pieces, so only one value is on the heap twice. */
+  /** Copies bytes up to the next start or end of a long string, and returns their number. */
+  private int copyPart(ByteBuffer piece, int offset) {
+    LongString next = longStrings.peek();
+    if (next == null || offset < next.offset) {
+      int bytes = Math.min(piece.remaining(), (next == null ? encodedBytes : next.offset) - offset);
+      pieces.add(new byte[bytes]);
+      piece.get(pieces.getLast());
+      return bytes;
+    }
+    if (offset == next.offset) {
+      pieces.add(new byte[next.length]);
+    }
+    int bytes = Math.min(piece.remaining(), next.end() - offset);
+    piece.get(pieces.getLast(), offset - next.offset, bytes);
+    if (offset + bytes == next.end()) {
+      longStrings.remove();
+    }
+    return bytes;
+  }
+
+  /** The complete message. Reading frees its pieces, so only one string is on the heap twice. */
   ByteSource content() {
-    return new ByteSource(nextPiece(), this::nextPiece).withTotalBytes(encodedBytes);
+    return new ByteSource(nextPiece(), this::nextPiece)
+        .withTotalBytes(encodedBytes)
+        .withOwnedChunks();
   }
 
   private byte[] nextPiece() {

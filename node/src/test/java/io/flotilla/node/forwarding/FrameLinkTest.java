@@ -22,6 +22,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
@@ -209,6 +210,66 @@ final class FrameLinkTest {
     assertThat(pool.isFull(MemoryUse.REPLIES)).isFalse();
   }
 
+  @Test
+  void longStringNeedsItsMemoryOnlyOnce() {
+    receiving.limitResults();
+    deliver();
+    Message.Result large = result(Reply.bulk(new byte[12 << 20]));
+    sending.sendInTurn(large, false);
+    deliver();
+
+    assertThat(hex(received.getFirst()).equals(hex(large))).isTrue();
+  }
+
+  @Test
+  void decodingCopiesNoLongString() {
+    byte[] value = new byte[8 << 20];
+    Message run = new Message.Execute(GROUP, 1, 1, null, 0, false, 1, List.of(callWith(value)));
+    var threads = (com.sun.management.ThreadMXBean) ManagementFactory.getThreadMXBean();
+    for (Message message : List.of(result(Reply.bulk(value)), run)) {
+      long before = threads.getCurrentThreadAllocatedBytes();
+      sending.send(message);
+      deliver();
+
+      // The fake connection allocates the frames.
+      assertThat(threads.getCurrentThreadAllocatedBytes() - before)
+          .isBetween(2L * value.length, 5L * value.length / 2);
+    }
+  }
+
+  private static Call callWith(byte[] argument) {
+    return call("a").withArguments(new byte[][] {argument});
+  }
+
+  @Test
+  void stringsOfAnyLengthArriveUnchanged() {
+    Random random = new Random(TestSeed.get());
+    int[] lengths = {0, 1, 64 << 10, (256 << 10) - 64, 1 << 20, (1 << 20) + (256 << 10)};
+    for (int i = 0; i < 30; i++) {
+      List<Reply> strings = new ArrayList<>();
+      for (int count = 1 + random.nextInt(5); count > 0; count--) {
+        int length = lengths[random.nextInt(lengths.length)] + random.nextInt(-1, 2);
+        byte[] bytes = new byte[Math.max(0, length)];
+        random.nextBytes(bytes);
+        strings.add(Reply.bulk(bytes));
+      }
+      Message message = result(Reply.array(strings));
+      sending.send(message);
+      deliver();
+
+      assertThat(hex(received.removeFirst()).equals(hex(message))).isTrue();
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"-1, 5", "5, 0", "5, 26", "2147483647, 2"})
+  void stringOutsideItsMessageIsRejected(long offset, long length) {
+    receiving.onSize(ByteBuffer.allocate(48).putLong(32, offset).putLong(40, length));
+
+    assertThatThrownBy(() -> receiving.onPiece(firstPieceOfRun(30)))
+        .isInstanceOf(MalformedFrameException.class);
+  }
+
   private void fillOrigin() {
     pool.open(MemoryUse.REPLIES).add(5 << 20);
     receiving.limitResults();
@@ -304,7 +365,7 @@ final class FrameLinkTest {
     sendRun(3, 4 << 20);
     assertThat(received).hasSize(2);
 
-    sendRun(1, 4 << 20);
+    sendRun(1, 3 << 20);
     assertThat(((Message.Execute) received.get(2)).client()).isEqualTo(1);
   }
 
@@ -326,7 +387,7 @@ final class FrameLinkTest {
     RunMemory.Account other = memory.open(false);
     assertThat(other.reserve(run(3 << 20))).isNull();
     receiving.limitRuns(memory.open(false));
-    sendRun(1, 4 << 20);
+    sendRun(1, 3 << 20);
     return other;
   }
 

@@ -18,6 +18,7 @@ public final class ByteSource {
   private ByteBuffer buffer;
   private final @Nullable Supplier<ByteBuffer> nextChunk;
   private int totalBytes = Integer.MAX_VALUE;
+  private boolean ownsChunks;
 
   /** Reads from the buffer's position to its limit; the buffer's own position does not move. */
   public ByteSource(ByteBuffer buffer) {
@@ -59,6 +60,12 @@ public final class ByteSource {
   /** Sets the size of all chunks together, which no count or length can exceed. */
   public ByteSource withTotalBytes(int bytes) {
     totalBytes = bytes;
+    return this;
+  }
+
+  /** Lets {@link #raw} return a chunk itself, if it is exactly the requested bytes. */
+  public ByteSource withOwnedChunks() {
+    ownsChunks = true;
     return this;
   }
 
@@ -149,6 +156,12 @@ public final class ByteSource {
   public byte[] raw(int length) {
     if (nextChunk == null && length > buffer.remaining()) {
       throw new CorruptException(length + " bytes expected, " + buffer.remaining() + " left");
+    }
+    if (ownsChunks && length > 0 && !buffer.hasRemaining()) {
+      refill();
+      if (buffer.array().length == length) {
+        return buffer.position(length).array();
+      }
     }
     byte[] raw = new byte[length];
     int at = Math.min(length, buffer.remaining());
