@@ -116,7 +116,7 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
     long bytes = ReplySize.of(values);
     MemoryPool pool = session.context().pool();
     if (memory.heldBytes() + bytes > memory.maxBytes()
-        || pool.reservedBytes() + bytes > pool.maxReservationBytes()) {
+        || pool.reservedBytes() + bytes > pool.maxTotalBytes()) {
       done.accept(Reply.error("OOM the keys of MIGRATE do not fit in the node's request memory"));
       return;
     }

@@ -424,7 +424,12 @@ final class FrameLink implements Link {
     Footprint size = announced.bytes() == 0 ? Footprint.atMost(encodedBytes) : announced;
     IncomingMessage message;
     try {
-      message = new IncomingMessage(encodedBytes, announcedStrings);
+      message =
+          new IncomingMessage(
+              encodedBytes,
+              announcedStrings,
+              codec,
+              pool.open(runMemory == null ? MemoryUse.REPLIES : MemoryUse.LARGE_FORWARDED));
       if (runMemory != null) {
         message.reserve(runMemory, size, firstPiece);
       }

@@ -1,5 +1,7 @@
 package io.flotilla.node.forwarding;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
@@ -7,13 +9,17 @@ import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.FutureTask;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
  * A large message whose pieces are arriving. A run reserves its memory with its first piece; if it
  * is rejected, its pieces are discarded. A {@link LongString} is received into one array, which the
- * decoded message takes over.
+ * decoded message takes over. Another thread allocates a huge one, because touching that much fresh
+ * memory can take longer than an election.
  *
  * <p>Confined to the home loop, except that one other thread reads the complete message.
  */
@@ -27,13 +33,23 @@ final class IncomingMessage {
     }
   }
 
+  private static final int HUGE_BYTES = 32 << 20;
+
   private final ArrayDeque<byte[]> pieces = new ArrayDeque<>();
 
   /** Those that are not complete, in the order of their offsets. */
   private final Queue<LongString> longStrings;
 
   private final int encodedBytes;
+  private final Executor allocator;
+
+  /** The pieces that have arrived during an allocation, and their memory. */
+  private final Queue<ByteBuffer> backlog = new ArrayDeque<>();
+
+  private final Reservation backlogMemory;
+  private @Nullable FutureTask<byte[]> allocation;
   private int missingBytes;
+  private int copiedBytes;
   private @Nullable Consumer<Link> rejection;
   private Runnable release = () -> {};
   private Consumer<Runnable> delivery = Runnable::run;
@@ -43,7 +59,13 @@ final class IncomingMessage {
    *
    * @throws CorruptException if the strings overlap, or lie outside the message
    */
-  IncomingMessage(int encodedBytes, List<LongString> longStrings) {
+  IncomingMessage(
+      int encodedBytes,
+      List<LongString> longStrings,
+      Executor allocator,
+      Reservation backlogMemory) {
+    this.allocator = allocator;
+    this.backlogMemory = backlogMemory;
     int end = 0;
     for (LongString each : longStrings) {
       if (each.offset < end || each.length <= 0 || each.length > encodedBytes - each.offset) {
@@ -86,6 +108,7 @@ final class IncomingMessage {
 
   /** Ends the reservation. Called once. */
   void release() {
+    backlogMemory.close();
     release.run();
   }
 
@@ -99,13 +122,38 @@ final class IncomingMessage {
   }
 
   void add(ByteBuffer piece) {
-    if (rejection != null) {
-      missingBytes -= piece.remaining();
-      return;
+    missingBytes -= piece.remaining();
+    if (rejection == null && !(copyBacklog() && copy(piece))) {
+      backlogMemory.add(piece.remaining());
+      backlog.add(ByteBuffer.allocate(piece.remaining()).put(piece).flip());
     }
-    while (piece.hasRemaining()) {
-      missingBytes -= copyPart(piece, encodedBytes - missingBytes);
+  }
+
+  /** Returns false if the rest must wait for an allocation. */
+  private boolean copyBacklog() {
+    while (!backlog.isEmpty() && copy(backlog.element())) {
+      backlogMemory.add(-backlog.remove().capacity());
     }
+    return backlog.isEmpty();
+  }
+
+  private boolean copy(ByteBuffer piece) {
+    while (piece.hasRemaining() && !awaitsAllocation()) {
+      copiedBytes += copyPart(piece, copiedBytes);
+    }
+    return !piece.hasRemaining();
+  }
+
+  private boolean awaitsAllocation() {
+    LongString next = longStrings.peek();
+    if (allocation == null
+        && next != null
+        && next.offset == copiedBytes
+        && next.length > HUGE_BYTES) {
+      allocation = new FutureTask<>(() -> new byte[next.length]);
+      allocator.execute(allocation);
+    }
+    return allocation != null && !allocation.isDone();
   }
 
   /** Copies bytes up to the next start or end of a long string, and returns their number. */
@@ -118,7 +166,8 @@ final class IncomingMessage {
       return bytes;
     }
     if (offset == next.offset) {
-      pieces.add(new byte[next.length]);
+      pieces.add(allocation == null ? new byte[next.length] : allocation.resultNow());
+      allocation = null;
     }
     int bytes = Math.min(piece.remaining(), next.end() - offset);
     piece.get(pieces.getLast(), offset - next.offset, bytes);
@@ -130,6 +179,15 @@ final class IncomingMessage {
 
   /** The complete message. Reading frees its pieces, so only one string is on the heap twice. */
   ByteSource content() {
+    while (!copyBacklog()) {
+      FutureTask<byte[]> awaited = requireNonNull(allocation);
+      awaited.run(); // unless the allocator has started it
+      try {
+        var unused = awaited.get();
+      } catch (InterruptedException | ExecutionException e) {
+        throw new IllegalStateException("cannot allocate a string of a message", e);
+      }
+    }
     return new ByteSource(nextPiece(), this::nextPiece)
         .withTotalBytes(encodedBytes)
         .withOwnedChunks();

@@ -115,8 +115,13 @@ public final class MemoryPool {
         freeBytes + heapBytes / MARGIN_FRACTION, fullHeapCapacityBytes / 4, fullHeapCapacityBytes);
   }
 
-  /** The size of the largest reservation that fits once all others have ended. */
+  /** The size of the largest reservation that fits once all others that end soon have ended. */
   public long maxReservationBytes() {
+    return Math.max(0, maxTotalBytes() - reservedBytes(MemoryUse.SUBSCRIPTIONS));
+  }
+
+  /** The total that all reservations may reach with a large one. */
+  public long maxTotalBytes() {
     long capacity = capacityBytes();
     return capacity - capacity / SPARED_FRACTION;
   }
@@ -209,8 +214,7 @@ public final class MemoryPool {
               - (reservation.equals(account.oversized) ? 0 : account.oversizedBytes());
       long limit = limitBytes(reservation.use(), capacityBytes() - (allBytes - useBytes));
       long restBytes = ofUse.get() - reservation.bytes();
-      if (useBytes > limit
-          && (restBytes > limit / LITTLE_FRACTION || allBytes > maxReservationBytes())) {
+      if (useBytes > limit && (restBytes > limit / LITTLE_FRACTION || allBytes > maxTotalBytes())) {
         return false;
       }
       if (reservedBytes.compareAndSet(before, allBytes)) {

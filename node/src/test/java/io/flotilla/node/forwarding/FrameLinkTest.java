@@ -18,6 +18,7 @@ import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -27,6 +28,7 @@ import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Queue;
@@ -237,6 +239,35 @@ final class FrameLinkTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(ints = {0, 20, Integer.MAX_VALUE})
+  void hugeStringIsAllocatedOffTheLoop(int piecesBeforeAllocation) {
+    byte[] value = new byte[33 << 20];
+    new Random(TestSeed.get()).nextBytes(value);
+    Queue<Runnable> allocations = new ArrayDeque<>();
+    Reservation backlog = senderPool.open(MemoryUse.REPLIES);
+    IncomingMessage message =
+        new IncomingMessage(
+            value.length,
+            List.of(new IncomingMessage.LongString(5, value.length - 10)),
+            allocations::add,
+            backlog);
+
+    for (int i = 0; message.missingBytes() > 0; i++) {
+      message.add(ByteBuffer.wrap(value, i << 18, 1 << 18));
+      assertThat(backlog.bytes()).isEqualTo(i > piecesBeforeAllocation ? 0 : ((i + 1L) << 18) - 5);
+      if (i == piecesBeforeAllocation) {
+        allocations.remove().run();
+      }
+    }
+
+    ByteSource content = message.content();
+    ByteBuffer read = ByteBuffer.allocate(value.length);
+    read.put(content.raw(5)).put(content.raw(value.length - 10)).put(content.raw(5));
+    assertThat(Arrays.equals(read.array(), value)).isTrue();
+    assertThat(backlog.bytes()).isZero();
+  }
+
   private static Call callWith(byte[] argument) {
     return call("a").withArguments(new byte[][] {argument});
   }
@@ -268,6 +299,17 @@ final class FrameLinkTest {
 
     assertThatThrownBy(() -> receiving.onPiece(firstPieceOfRun(30)))
         .isInstanceOf(MalformedFrameException.class);
+  }
+
+  @Test
+  void resultThatSubscriptionsLeaveNoMemoryForIsRefusedAtOnce() {
+    pool.open(MemoryUse.SUBSCRIPTIONS).add(10 << 20);
+    receiving.limitResults();
+    deliver();
+    sending.sendInTurn(result(Reply.bulk(new byte[8 << 20])), false);
+    deliver();
+
+    assertThat(((Message.Result) received.getFirst()).end()).isEqualTo(Message.End.REJECTED);
   }
 
   private void fillOrigin() {
