@@ -208,7 +208,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** Only requests for keys can be dropped, and no other request may run after a dropped one. */
   @Override
   public void gaveUp() {
-    if (waits.hasAny()) {
+    if (waits.hasAnyExcept(Reason.BACKPRESSURE)) {
       return;
     }
     for (ClientRequest request : replyQueue.requests()) {

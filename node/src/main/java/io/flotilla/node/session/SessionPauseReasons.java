@@ -58,8 +58,8 @@ final class SessionPauseReasons {
     return reasons.contains(reason);
   }
 
-  boolean hasAny() {
-    return !reasons.isEmpty();
+  boolean hasAnyExcept(Reason ignored) {
+    return reasons.size() > (reasons.contains(ignored) ? 1 : 0);
   }
 
   void begin(Reason reason) {

@@ -56,14 +56,17 @@ class HalfCloseTest {
 
   @ParameterizedTest
   @CsvSource({
-    "INCR a;PING;INCR a, true",
-    "MULTI;INCR a;EXEC, true",
-    "INCR a;CLIENT GETNAME, false",
-    "INCR a;WAIT 5 0, false",
-    "INCR a;FLUSHALL, false",
-    "CLIENT REPLY OFF;INCR a, false"
+    "INCR a;PING;INCR a, false, true",
+    "INCR a, true, true",
+    "MULTI;INCR a;EXEC, false, true",
+    "INCR a;CLIENT GETNAME, false, false",
+    "INCR a;WAIT 5 0, false, false",
+    "INCR a;FLUSHALL, false, false",
+    "CLIENT REPLY OFF;INCR a, false, false"
   })
-  void lateCloseAbandonsRequestsOnlyIfAllCanBeDropped(String requests, boolean abandons) {
+  void lateCloseAbandonsRequestsOnlyIfAllCanBeDropped(
+      String requests, boolean hasBackpressure, boolean abandons) {
+    node.shards.get(0).setBackpressure(hasBackpressure);
     node.shards.get(0).hold();
     try (RespClient client = node.connect()) {
       client.raw(requests.replace(";", "\r\n") + "\r\n");
