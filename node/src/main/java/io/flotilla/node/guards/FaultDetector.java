@@ -126,6 +126,7 @@ public final class FaultDetector {
   private final Backoff backoff = Backoff.ofLeadership();
   private String lastFailure = "";
   private long tickCount;
+  private boolean backsOff = true;
 
   /**
    * @param electionTimeoutMax if this is long, a stall begins at twice its value
@@ -134,6 +135,11 @@ public final class FaultDetector {
     this.self = self;
     this.stallTicks =
         Math.max(MIN_STALL.dividedBy(PERIOD), 2 * electionTimeoutMax.dividedBy(PERIOD));
+  }
+
+  /** Sets whether it reports DELAYED and RECOVERING, which version 0.3.0 takes for DRAINED. */
+  public void setBacksOff(boolean enabled) {
+    backsOff = enabled;
   }
 
   /** Backs off because a replica has given up a leadership that its backlog kept it from using. */
@@ -148,7 +154,9 @@ public final class FaultDetector {
     boolean stalled = waitTicks >= stallTicks;
     long nanos = ++tickCount * PERIOD.toNanos();
     boolean delayed =
-        tickCount > WARM_UP_TICKS && (now.delay.paused() || now.delay.percent() >= DELAYED_PERCENT);
+        backsOff
+            && tickCount > WARM_UP_TICKS
+            && (now.delay.paused() || now.delay.percent() >= DELAYED_PERCENT);
     boolean recovering = recoveryTicks > 0 || backoff.isActive(nanos);
     if (waitTicks < WAITING_TICKS
         && !delayed
@@ -194,7 +202,7 @@ public final class FaultDetector {
     if (!confirmed.isEmpty() && tickCount > WARM_UP_TICKS) {
       backoff.fail(nanos);
       lastFailure = fitness.description();
-    } else if (fitness == LeaderFitness.FIT && backoff.isActive(nanos)) {
+    } else if (backsOff && fitness == LeaderFitness.FIT && backoff.isActive(nanos)) {
       fitness = LeaderFitness.RECOVERING;
       description =
           "has failed recently, and waits another "

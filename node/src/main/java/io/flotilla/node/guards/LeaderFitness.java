@@ -49,6 +49,11 @@ public enum LeaderFitness {
     return this == BROKEN_LINK || this == SLOW_DISK || this == CUT_OFF || this == STALLED_DISK;
   }
 
+  /** The position among the states in which a node serves as a leader; negative for the others. */
+  public int rank() {
+    return isBetterThan(STOPPING) ? compareTo(FIT) : -1;
+  }
+
   /** Returns the worse of the two. */
   public LeaderFitness worst(LeaderFitness other) {
     return isBetterThan(other) ? other : this;

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.ToIntFunction;
 import org.apache.ratis.server.RaftServer;
 import org.apache.ratis.server.raftlog.segmented.SegmentedRaftLog;
 
@@ -36,6 +37,7 @@ public final class LeaderYield {
   private volatile boolean abstaining;
   private volatile boolean reluctant;
   private volatile AppliedIndexes appliedIndexes = (node, group) -> -1;
+  private volatile ToIntFunction<NodeId> successorRanks = node -> 0;
 
   LeaderYield(RaftHost host, RaftSettings settings) {
     this.host = host;
@@ -69,6 +71,15 @@ public final class LeaderYield {
 
   public void setAppliedIndexes(AppliedIndexes indexes) {
     appliedIndexes = indexes;
+  }
+
+  /** Ranks other nodes by their fitness, from 0. A negative rank means that one cannot serve. */
+  public void setSuccessorRanks(ToIntFunction<NodeId> ranks) {
+    successorRanks = ranks;
+  }
+
+  int successorRank(NodeId node) {
+    return successorRanks.applyAsInt(node);
   }
 
   long appliedIndex(NodeId node, GroupId group) {

@@ -11,8 +11,8 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Makes a leader that cannot serve, because it has a backlog or waits for memory, yield to a voter
- * that has applied its whole log. Such a leader appends nothing, so the successor is ready at once,
- * and leadership cannot move in a cycle. Without a successor, the leader stays.
+ * that can serve and has applied its whole log. Such a leader appends nothing, so the successor is
+ * ready at once, and leadership cannot move in a cycle. Without a successor, the leader stays.
  *
  * <p>Confined to the {@link Watchdog}'s thread.
  */
@@ -63,7 +63,10 @@ final class UnreadyLeaders {
         .map(GroupStatus.Follower::node)
         .filter(replica.voters().current()::contains)
         .filter(node -> host.leaderYield().appliedIndex(node, status.group()) >= status.logLast())
-        .min(Comparator.comparing(node -> targets.obstacle(status, node) != null));
+        .filter(node -> host.leaderYield().successorRank(node) >= 0)
+        .min(
+            Comparator.comparing((NodeId node) -> targets.obstacle(status, node) != null)
+                .thenComparingInt(host.leaderYield()::successorRank));
   }
 
   private void yieldTo(Replica replica, NodeId successor) {

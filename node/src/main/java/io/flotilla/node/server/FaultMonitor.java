@@ -21,6 +21,7 @@ import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.rpc.GrpcNodeClient;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.timing.Ticker;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -79,6 +80,7 @@ final class FaultMonitor implements AutoCloseable {
     this.raft = member.raft();
     this.health = health;
     frames = peers.newFaultFrames();
+    raft.leaderYield().setSuccessorRanks(node -> health.reportOf(member, node).fitness().rank());
     Duration electionTimeoutMax = Duration.ofMillis(config.of(ConfigKeys.RAFT_ELECTION_MAX_MILLIS));
     detector = new FaultDetector(raft.self(), electionTimeoutMax);
     delay = new SchedulingDelay(electionTimeoutMax, System.nanoTime());
@@ -111,6 +113,7 @@ final class FaultMonitor implements AutoCloseable {
       detector.recordBacklog();
     }
     backlogYields = yields;
+    detector.setBacksOff(health.featureLevel() >= FeatureLevel.FITNESS_BACKOFF);
     FaultDetector.Observation observed = observe();
     FaultDetector.Verdict verdict = detector.tick(observed);
     health.setFaults(verdict, observed.peers());

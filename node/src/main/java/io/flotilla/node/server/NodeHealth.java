@@ -295,6 +295,10 @@ final class NodeHealth {
     return fault == null ? report : report.withFitnessAtMost(fault.fitness());
   }
 
+  int featureLevel() {
+    return views.get().featureLevel();
+  }
+
   private HealthReport lastReportOf(ClusterMember member, NodeId node) {
     HealthReport report = peers.healthOf(node);
     return report != null

@@ -301,6 +301,14 @@ final class FaultDetectorTest {
   }
 
   @Test
+  void nodeBesideOlderOnesReportsOnlyTheStatesThatTheyKnow() {
+    a.detector.setBacksOff(false);
+    a.detector.recordBacklog();
+    a.delay = new SchedulingDelay.Level(90, true);
+    assertNoNodeBecomesUnfit();
+  }
+
+  @Test
   void pausesLinkFailuresAndBacklogsShareOneBackoff() {
     List<Integer> waits = new ArrayList<>();
     for (int i = 0; i < 2; i++) {

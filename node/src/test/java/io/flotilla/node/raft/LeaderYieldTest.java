@@ -96,6 +96,29 @@ final class LeaderYieldTest {
     }
   }
 
+  @Test
+  void replayingLeaderDoesNotYieldToNodeThatCannotServe() throws IOException {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 3, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId replaying = cluster.others(cluster.leader(group)).getFirst();
+      NodeId recovering = cluster.others(replaying).getLast();
+      CompletableFuture<Void> replayed = beginReplay(cluster, group, replaying);
+      try {
+        LeaderYield leaderYield = cluster.host(replaying).leaderYield();
+        AtomicInteger comparisons = new AtomicInteger();
+        leaderYield.setSuccessorRanks(node -> -comparisons.incrementAndGet());
+        forceElection(cluster, group, replaying);
+        await().until(() -> comparisons.get() > 10);
+        assertThat(cluster.log(replaying, group).isLeader()).isTrue();
+
+        leaderYield.setSuccessorRanks(node -> node.equals(recovering) ? 1 : -1);
+        await().until(() -> cluster.log(recovering, group).isLeader());
+      } finally {
+        replayed.complete(null);
+      }
+    }
+  }
+
   /** A step-down would also wait for an election timeout. */
   @Test
   void replayingLeaderStaysWithoutBetterReplicaAndCanTransfer() throws IOException {

@@ -233,6 +233,9 @@ public final class FeatureLevel {
   /** From this level on, a new cluster's settings have a version, so each change can compare it. */
   public static final int INITIAL_SETTINGS_VERSION = 6;
 
+  /** From this level on, a node can report that it is delayed, or backs off after a fault. */
+  public static final int FITNESS_BACKOFF = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 
