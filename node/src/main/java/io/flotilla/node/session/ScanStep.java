@@ -98,11 +98,7 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
 
   /** The shard's reply, with its cursor advanced to the next slots of the walk. */
   Reply next(Reply reply) {
-    if (!(reply instanceof Reply.Array array)
-        || array.elements().size() != 2
-        || !(array.elements().get(0) instanceof Reply.Bulk cursor)
-        || cursor.bytes().length != 1
-        || cursor.bytes()[0] != '0') {
+    if (!endsRange(reply)) {
       return reply;
     }
     int slot = last + 1;
@@ -110,7 +106,16 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
       slot++;
     }
     long number = ScanCursor.of(slot).number();
-    return Reply.array(Reply.bulk(Long.toString(number)), array.elements().get(1));
+    return Reply.array(Reply.bulk(Long.toString(number)), ((Reply.Array) reply).elements().get(1));
+  }
+
+  /** Whether a reply has the cursor 0. */
+  static boolean endsRange(Reply reply) {
+    return reply instanceof Reply.Array array
+        && array.elements().size() == 2
+        && array.elements().get(0) instanceof Reply.Bulk cursor
+        && cursor.bytes().length == 1
+        && cursor.bytes()[0] == '0';
   }
 
   private static int nextWalked(RouteTable routes, boolean allHeld, int from) {

@@ -69,7 +69,7 @@ final class ShardFanOut implements CommandRunner {
     }
     Kind read = useReplicas ? shards.replicaRead() : Kind.READ;
     if (merge == ReplyMerge.CURSOR) {
-      walk(session, request, routes, read, done);
+      walk(session, request, routes, read, new ScanPage(request.arguments()), done);
       return;
     }
     SubRequestGroup group =
@@ -113,17 +113,22 @@ final class ShardFanOut implements CommandRunner {
   }
 
   private static void walk(
-      Session session, ClientRequest request, RouteTable routes, Kind read, Consumer<Reply> done) {
-    byte[][] argv = request.arguments();
+      Session session,
+      ClientRequest request,
+      RouteTable routes,
+      Kind read,
+      ScanPage page,
+      Consumer<Reply> done) {
+    byte[][] argv = page.nextCall();
     ScanStep step;
     try {
       step = session.shards().scanStep(routes, read != Kind.READ, argv);
     } catch (CommandException e) {
-      done.accept(e.reply());
+      done.accept(page.endedBy(e.reply()));
       return;
     }
     if (step == null) {
-      done.accept(ScanStep.EMPTY_REPLY);
+      done.accept(page.endedBy(ScanStep.EMPTY_REPLY));
       return;
     }
     SubRequest scan =
@@ -136,10 +141,15 @@ final class ShardFanOut implements CommandRunner {
             argv,
             request,
             reply -> {
-              if (haveSlotsMoved(session, routes)) {
-                walk(session, request, session.context().router().table(), read, done);
+              Reply next = step.next(reply);
+              // A cluster client sends its next call to whichever node has the cursor's slot.
+              if (haveSlotsMoved(session, routes)
+                  || (session.isPlain()
+                      && ScanStep.endsRange(reply)
+                      && page.continuesAfter(next))) {
+                walk(session, request, session.context().router().table(), read, page, done);
               } else {
-                done.accept(step.next(reply));
+                done.accept(page.endedBy(next));
               }
             });
     scan.scanSlots = new ClusterView.SlotRange(step.first(), step.last());

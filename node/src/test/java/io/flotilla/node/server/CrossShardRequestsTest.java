@@ -330,6 +330,15 @@ final class CrossShardRequestsTest {
   }
 
   @Test
+  void scanContinuesIntoFurtherShardsUntilItHasCountKeys() {
+    client.expect("FLUSHALL", "OK").expect("MSET a 1 b 1 c 1", "OK");
+    client.expect("SCAN 0 COUNT 10000", "[\"0\", [\"b\", \"c\", \"a\"]]");
+    client.expect("SCAN 0 MATCH a", "[\"0\", [\"a\"]]");
+    assertThat(client.call("SCAN 0 COUNT 2")).matches("\\[\"[1-9]\\d*\", \\[\"b\", \"c\"]]");
+    client.expect("SCAN 0 COUNT x", "(error) ERR value is not an integer or out of range");
+  }
+
+  @Test
   void requestsUseKeysThatTheyDoNotName() {
     client.pipeline("MULTI", "INCR c", "FLUSHDB", "INCR a", "DECR b", "DBSIZE", "KEYS a", "EXEC");
     skip(client, 7).expectNext("[1, OK, 1, -1, 2, [\"a\"]]");

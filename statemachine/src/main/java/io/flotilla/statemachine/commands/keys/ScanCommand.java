@@ -22,6 +22,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -87,6 +88,24 @@ public final class ScanCommand {
   /** The COUNT of a call with valid options. */
   public static long count(ReadContext context, Arguments arguments) {
     return options(context, arguments).count;
+  }
+
+  /** The same without a context. */
+  public static long countOf(byte[][] argv) {
+    Arguments arguments = new Arguments(argv);
+    long count = DEFAULT_COUNT;
+    for (int i = 2; i < argv.length; i += 2) {
+      count = arguments.is(i, "COUNT") ? arguments.integer(i + 1) : count;
+    }
+    return count;
+  }
+
+  /** A copy of a call with another COUNT. */
+  public static byte[][] withCount(byte[][] argv, long count) {
+    byte[][] result = Arrays.copyOf(argv, argv.length + 2);
+    result[argv.length] = Ascii.bytes("COUNT"); // The last COUNT applies.
+    result[argv.length + 1] = Ascii.bytes(Long.toString(count));
+    return result;
   }
 
   /** The parsed options of one call. */
