@@ -14,6 +14,7 @@ import org.jspecify.annotations.Nullable;
  * @param cached whether its client caches what it reads
  * @param monitored whether its origin has MONITOR clients
  * @param scanSlots the slots to which a SCAN is restricted; null for all other commands
+ * @param exceedsCoordinator see {@link BatchItem.Forwarded#exceedsCoordinator}
  */
 public record Call(
     BatchItem item,
@@ -21,9 +22,26 @@ public record Call(
     boolean usesKeys,
     boolean cached,
     boolean monitored,
-    ClusterView.@Nullable SlotRange scanSlots) {
+    ClusterView.@Nullable SlotRange scanSlots,
+    boolean exceedsCoordinator) {
   /** The heap overhead of an argument, as a client's connection counts it. */
   private static final int ARGUMENT_BYTES = 24;
+
+  /** Creates a call as its client has sent it. */
+  public Call(
+      BatchItem item,
+      Scope scope,
+      boolean usesKeys,
+      boolean cached,
+      boolean monitored,
+      ClusterView.@Nullable SlotRange scanSlots) {
+    this(item, scope, usesKeys, cached, monitored, scanSlots, false);
+  }
+
+  /** This call after it has exceeded the limits of its coordinator. */
+  Call exceedingCoordinator() {
+    return new Call(item, scope, usesKeys, cached, monitored, scanSlots, true);
+  }
 
   /** This call with other arguments. */
   Call withArguments(byte[][] argv) {
@@ -31,7 +49,7 @@ public record Call(
   }
 
   Call withItem(BatchItem other) {
-    return new Call(other, scope, usesKeys, cached, monitored, scanSlots);
+    return new Call(other, scope, usesKeys, cached, monitored, scanSlots, exceedsCoordinator);
   }
 
   /** A call that changes nothing and returns a null array: a transaction whose WATCH fails. */

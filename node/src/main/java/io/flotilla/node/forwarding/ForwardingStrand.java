@@ -11,6 +11,7 @@ import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
+import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -72,6 +73,9 @@ public final class ForwardingStrand extends RunOwner {
     /** Whether the coordinator has declined it alone, so that it must try its shard. */
     boolean declined;
 
+    /** Whether it has done so after the shard had undone it. */
+    boolean exceedsCoordinator;
+
     /** Whether the local replica has declined this read. */
     boolean needsLeader;
 
@@ -83,6 +87,31 @@ public final class ForwardingStrand extends RunOwner {
     Pending(ForwardedRequest request) {
       this.request = request;
       this.call = request.call();
+    }
+
+    /** Both kinds that a coordinator may decline are tried at their shard afterward. */
+    CoordinatedRequest.Kind jobKind() {
+      if (request.kind() == Kind.BLOCKING) {
+        return CoordinatedRequest.Kind.BLOCKING;
+      }
+      if (redirected) {
+        return exceedsCoordinator
+            ? CoordinatedRequest.Kind.ORDINARY
+            : CoordinatedRequest.Kind.REDIRECTED;
+      }
+      return request.needsCoordinator() || !request.watchedShards().isEmpty()
+          ? CoordinatedRequest.Kind.ORDINARY
+          : CoordinatedRequest.Kind.GROUP;
+    }
+
+    /** Called when the coordinator has declined it alone. */
+    void decline() {
+      declined = true;
+      if (redirected) {
+        redirected = false;
+        exceedsCoordinator = true;
+        call = call.exceedingCoordinator();
+      }
     }
 
     /**
@@ -472,12 +501,8 @@ public final class ForwardingStrand extends RunOwner {
       return true;
     }
     first.attempted = true;
-    boolean mayDecline =
-        !first.redirected
-            && !first.request.needsCoordinator()
-            && first.request.watchedShards().isEmpty();
     linger.started(queue.size(), forwarder.nanoTime());
-    coordination.start(first.request, first.call, mayDecline, this::onCoordinated);
+    coordination.start(first.request, first.call, first.jobKind(), this::onCoordinated);
     if (first.withdrawn) {
       coordination.withdraw(first.request.hasClientLeft());
     }
@@ -498,7 +523,8 @@ public final class ForwardingStrand extends RunOwner {
     } else if (result instanceof RequestCoordinator.Failed failed) {
       fail(count, failed.failure());
     } else if (count == 1) {
-      queue.element().declined = true;
+      queue.element().decline();
+      progressNanos = queue.element().exceedsCoordinator ? forwarder.nanoTime() : progressNanos;
       forwarder.crossShardScripts.completed(queue.element().call, false);
     }
     continueAfter(0);

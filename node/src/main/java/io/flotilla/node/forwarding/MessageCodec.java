@@ -37,7 +37,8 @@ import java.util.function.Supplier;
  *   1 execute   group:16 attempt client flags:u8 max_reply [sender first floor released [predecessor]] [term] count call*
  *               flags: 1 logged, 2 resent, 4 blocking, and from feature level 4: 8 has the origin's term, 16 has a predecessor
  *     call      flags:u8 database:u8 [first_slot last_slot] item (see EntryCodec)
- *               flags: 1 database 0 is split, 2 uses keys, 4 cached, 8 restricted SCAN, 16 monitored
+ *               flags: 1 database 0 is split, 2 uses keys, 4 cached, 8 restricted SCAN, 16 monitored,
+ *               and from feature level 6: 32 exceeds a coordinator
  *   2 result    group:16 attempt index end:u8 reason:block count (reply nanos count denial* scripts)*
  *     denial    user:block reason:u8 object:block argument:signed
  *     scripts   count (command:block calls failed rejected)*, and unless that count is 0:
@@ -80,6 +81,7 @@ final class MessageCodec {
   private static final int CACHED = 4;
   private static final int SCAN_SLOTS = 8;
   private static final int MONITORED = 16;
+  private static final int EXCEEDS_COORDINATOR = 32;
 
   /** Upper bound on the fixed fields of a message, or of one of its elements. */
   static final int FIXED_BYTES = 32;
@@ -194,6 +196,7 @@ final class MessageCodec {
               | (call.usesKeys() ? USES_KEYS : 0)
               | (call.cached() ? CACHED : 0)
               | (call.monitored() ? MONITORED : 0)
+              | (call.exceedsCoordinator() ? EXCEEDS_COORDINATOR : 0)
               | (slots == null ? 0 : SCAN_SLOTS));
       sink.u8(call.scope().database());
       if (slots != null) {
@@ -339,7 +342,8 @@ final class MessageCodec {
         (flags & USES_KEYS) != 0,
         (flags & CACHED) != 0,
         (flags & MONITORED) != 0,
-        slots);
+        slots,
+        (flags & EXCEEDS_COORDINATOR) != 0);
   }
 
   private static Message decodeResult(ByteSource source, boolean timed) {

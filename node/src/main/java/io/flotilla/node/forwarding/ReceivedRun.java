@@ -215,7 +215,8 @@ final class ReceivedRun implements ConnectionListener {
             ? new BatchItem.Single(script.argv(), true, script.caller())
             : call.item(),
         logsReplyLimit ? execute.maxReplyBytes() : 0,
-        position == 0 ? numbers.predecessor() : 0);
+        position == 0 ? numbers.predecessor() : 0,
+        call.exceedsCoordinator());
   }
 
   // ------------------------------------------------------------------------------ admission

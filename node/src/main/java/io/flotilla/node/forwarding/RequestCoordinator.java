@@ -39,11 +39,13 @@ public interface RequestCoordinator {
       boolean spansShards) {}
 
   /**
-   * The job has run.
+   * The job's first calls have run. Any others must be submitted again.
    *
    * @param indexes for each shard that has logged a step, the index of the last one
+   * @param declinesNext whether the next call must run alone
    */
-  record Replied(List<CallResult> calls, Map<GroupId, Long> indexes) implements Result {}
+  record Replied(List<CallResult> calls, Map<GroupId, Long> indexes, boolean declinesNext)
+      implements Result {}
 
   /** None of its calls has a reply. */
   record Failed(Failure failure) implements Result {}

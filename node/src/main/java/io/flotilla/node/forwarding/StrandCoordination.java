@@ -72,17 +72,11 @@ final class StrandCoordination {
     return true;
   }
 
-  /**
-   * Starts a request, whose call has other arguments once it has waited at a shard.
-   *
-   * @param mayDecline whether its own shard may be able to run it instead
-   */
-  void start(ForwardedRequest request, Call call, boolean mayDecline, Callback callback) {
-    boolean blocking = request.kind() == ForwardedRequest.Kind.BLOCKING;
-    if (!blocking) {
+  /** Starts a request, whose call has other arguments once it has waited at a shard. */
+  void start(ForwardedRequest request, Call call, Kind kind, Callback callback) {
+    if (kind != Kind.BLOCKING) {
       request.orderPushesAfterReply();
     }
-    Kind kind = blocking ? Kind.BLOCKING : mayDecline ? Kind.GROUP : Kind.ORDINARY;
     start(
         new Job(kind, List.of(call), request.watchedShards(), strand.client, request.isTracked()),
         callback);
@@ -98,10 +92,15 @@ final class StrandCoordination {
     withdrawal = null;
     if (result instanceof RequestCoordinator.Replied replied) {
       hadLargeReply = ReplySize.of(replied.calls().getLast().reply()) > LARGE_REPLY_BYTES;
-      backoffNanos = job.calls().size() > 1 ? 0 : backoffNanos;
-    } else if (result instanceof RequestCoordinator.Declined && job.calls().size() > 1) {
+    }
+    boolean isDeclined =
+        result instanceof RequestCoordinator.Declined
+            || (result instanceof RequestCoordinator.Replied replied && replied.declinesNext());
+    if (job.calls().size() > 1 && isDeclined) {
       backoffNanos = Math.clamp(2 * backoffNanos, MIN_BACKOFF_NANOS, MAX_BACKOFF_NANOS);
       declinedNanos = forwarder.nanoTime();
+    } else if (job.calls().size() > 1 && result instanceof RequestCoordinator.Replied) {
+      backoffNanos = 0;
     }
     callback.finished(job.calls().size(), result);
   }

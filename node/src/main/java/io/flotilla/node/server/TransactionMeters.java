@@ -37,6 +37,14 @@ final class TransactionMeters {
         "Reads across shards that needed no locks.",
         Shards.Event.VALIDATED_READ);
     counter(
+        "rounds",
+        "Round trips to shards that requests across shards waited for.",
+        Shards.Event.ROUND);
+    counter(
+        "executions",
+        "Executions of requests across shards, repeated ones included.",
+        Shards.Event.EXECUTION);
+    counter(
         "retried", "Attempts of requests across shards that were repeated.", Shards.Event.RETRY);
     counter(
         "failed", "Requests across shards that timed out or were rejected.", Shards.Event.FAILURE);

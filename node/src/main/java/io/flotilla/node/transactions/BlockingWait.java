@@ -122,10 +122,11 @@ final class BlockingWait {
     return !withdrawn;
   }
 
-  /** Lets the next client of its queue wait. Called once, when the command has its reply. */
+  /** Lets the next client of its queue wait. Called when a run of the command ends. */
   void close() {
     if (position != null) {
       position.leave();
+      position = null;
     }
   }
 }

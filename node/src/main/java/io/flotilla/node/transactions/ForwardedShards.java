@@ -57,7 +57,10 @@ final class ForwardedShards implements Shards, AutoCloseable {
 
   private final NodeCoordinator node;
   private final StepRun.Caller caller;
-  private final @Nullable BlockingWait blockingWait;
+
+  /** Those of its blocking commands. Only a command that runs alone waits. */
+  private final List<BlockingWait> waits;
+
   private final CoordinatorMemory.Lease memory;
   private final List<TransactionId> attempts = new ArrayList<>(1);
   private final Map<GroupId, Long> indexes = new HashMap<>(4);
@@ -67,22 +70,22 @@ final class ForwardedShards implements Shards, AutoCloseable {
   private long deadlineNanos;
   private long pauseNanos = MIN_PAUSE_NANOS;
 
-  /** Starts the deadline. The wait is null unless the request may block. */
-  ForwardedShards(NodeCoordinator node, StepRun.Caller caller, @Nullable BlockingWait wait) {
-    this(node, caller, wait, node.newDeadlineNanos(), () -> {});
+  /** Starts the deadline of a request that does not block. */
+  ForwardedShards(NodeCoordinator node, StepRun.Caller caller) {
+    this(node, caller, List.of(), node.newDeadlineNanos(), () -> {});
   }
 
-  /** The same with this deadline, and a task for when others should no longer queue behind it. */
+  /** A request with this deadline, and a task for when others should no longer queue behind it. */
   ForwardedShards(
       NodeCoordinator node,
       StepRun.Caller caller,
-      @Nullable BlockingWait wait,
+      List<BlockingWait> waits,
       long deadlineNanos,
       Runnable releaseQueue) {
     this.releaseQueue = releaseQueue;
     this.node = node;
     this.caller = caller;
-    this.blockingWait = wait;
+    this.waits = waits;
     this.memory = node.memory.new Lease();
     this.deadlineNanos = deadlineNanos;
   }
@@ -95,9 +98,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
     return block(() -> memory.acquireSmall(Math.min(maxWaitNanos, remainingNanos())));
   }
 
-  /** Whether it is a blocking command whose client has left. It then counts as overdue. */
+  /** Whether it has a blocking command whose client has left. It then counts as overdue. */
   boolean isAbandoned() {
-    return blockingWait != null && blockingWait.isAbandoned();
+    return !waits.isEmpty() && waits.stream().anyMatch(BlockingWait::isAbandoned);
   }
 
   /** Whether it has sent a LOCK. */
@@ -144,6 +147,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
     if (isAbandoned() && requests.getFirst().logged() instanceof TransactionStep.Decide) {
       return List.of(new Response(List.of(), Failure.OVERLOADED)); // The attempt aborts.
     }
+    count(Event.ROUND);
     ClusterView view = node.views.get();
     List<@Nullable StepRun> runs = new ArrayList<>(requests.size());
     for (Request request : requests) {
@@ -203,9 +207,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   public boolean pause() {
     releaseQueue.run();
     memory.release();
-    if (blockingWait != null) {
-      blockingWait.retries();
-    }
+    waits.forEach(BlockingWait::retries);
     long nanos = node.runtime.random().nextLong(pauseNanos / 2, pauseNanos);
     pauseNanos = Math.min(2 * pauseNanos, MAX_PAUSE_NANOS);
     sleep(Math.min(nanos, remainingNanos()));
@@ -224,7 +226,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
   @Override
   public boolean await(
       SortedMap<ShardId, TransactionStep.Await> steps, boolean consumes, long maxMillis) {
-    BlockingWait wait = requireNonNull(blockingWait, "the request cannot block");
+    assert waits.size() == 1 : "only a blocking command that runs alone can wait";
+    BlockingWait wait = waits.getFirst();
+    releaseQueue.run();
     memory.release();
     return block(() -> {
       wait.await(steps, consumes, TimeUnit.MILLISECONDS.toNanos(maxMillis), node::send);
@@ -271,6 +275,18 @@ final class ForwardedShards implements Shards, AutoCloseable {
       laggingReplicas.add(id);
     }
     return result.copy();
+  }
+
+  @Override
+  public long knownVersion(ShardId shard) {
+    return node.knownVersions.getOrDefault(shard, -1L);
+  }
+
+  @Override
+  public void setKnownVersion(ShardId shard, long version) {
+    if (knownVersion(shard) != version) {
+      node.knownVersions.put(shard, version);
+    }
   }
 
   /** Not interruptible, because the other thread uses the request's state until it ends. */
@@ -323,9 +339,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   public void close() {
     attempts.forEach(id -> node.attempts.end(id, null));
     memory.release();
-    if (blockingWait != null) {
-      blockingWait.close();
-    }
+    waits.forEach(BlockingWait::close);
   }
 
   private void sleep(long nanos) {

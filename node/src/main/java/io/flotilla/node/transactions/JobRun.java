@@ -16,6 +16,7 @@ import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.coordinator.Coordinator;
 import io.flotilla.statemachine.coordinator.Shards;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -23,10 +24,12 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -51,8 +54,16 @@ final class JobRun implements CoordinatedRequest.Observer {
 
   private static final Failure STOPPING = new Failure.Unknown("the node is stopping");
 
-  /** A job that has not ended. */
-  record Submitted(Job job, long deadlineNanos, Consumer<Result> callback) {}
+  /**
+   * A job that has not ended.
+   *
+   * @param blockingWait null unless it is a blocking command
+   */
+  record Submitted(
+      Job job,
+      @Nullable BlockingWait blockingWait,
+      long deadlineNanos,
+      Consumer<Result> callback) {}
 
   private final NodeCoordinator node;
   private final List<Submitted> jobs;
@@ -66,11 +77,7 @@ final class JobRun implements CoordinatedRequest.Observer {
    *
    * @param release lets the jobs start that have queued behind these
    */
-  JobRun(
-      NodeCoordinator node,
-      List<Submitted> jobs,
-      @Nullable BlockingWait wait,
-      JobQueues.Release release) {
+  JobRun(NodeCoordinator node, List<Submitted> jobs, JobQueues.Release release) {
     this.node = node;
     this.jobs = jobs;
     this.release = release;
@@ -85,7 +92,11 @@ final class JobRun implements CoordinatedRequest.Observer {
                 job.client(), first.usesKeys(), first.cached() && !isOnlyWrite(job));
     this.cluster =
         new ForwardedShards(
-            node, caller, wait, jobs.getFirst().deadlineNanos, () -> release.after(0));
+            node,
+            caller,
+            jobs.stream().map(Submitted::blockingWait).filter(Objects::nonNull).toList(),
+            jobs.getFirst().deadlineNanos,
+            () -> release.after(0));
   }
 
   /** Runs the jobs on a new thread. */
@@ -99,8 +110,10 @@ final class JobRun implements CoordinatedRequest.Observer {
   private void run() {
     long startNanos = node.runtime.nanoTime();
     Coordinator.Outcome outcome;
+    List<Submitted> postponed = List.of();
     try (cluster) {
       outcome = coordinate();
+      postponed = outcome instanceof Coordinator.Outcome.Replied it ? postponedBy(it) : postponed;
     } catch (CancellationException | RejectedExecutionException e) {
       failAll(STOPPING);
       return;
@@ -112,7 +125,11 @@ final class JobRun implements CoordinatedRequest.Observer {
       return;
     } finally {
       long lingerNanos = Math.min((node.runtime.nanoTime() - startNanos) / 2, MAX_LINGER_NANOS);
-      release.after(cluster.hasLocked() ? lingerNanos : 0);
+      if (postponed.isEmpty()) {
+        release.after(cluster.hasLocked() ? lingerNanos : 0);
+      } else {
+        new JobRun(node, postponed, release).start(); // They stay ahead of the queue.
+      }
     }
     switch (outcome) {
       case Coordinator.Outcome.Declined declined -> split(declined.delayed());
@@ -127,15 +144,23 @@ final class JobRun implements CoordinatedRequest.Observer {
     if (jobs.size() == 1 && calls.size() > 1 && !cluster.admit(PIPELINE_ADMISSION_NANOS)) {
       return new Coordinator.Outcome.Declined(new BitSet());
     }
-    List<CoordinatedRequest.Item> items =
-        calls.stream().map(call -> new CoordinatedRequest.Item(call.scope(), call.item())).toList();
+    List<CoordinatedRequest.Item> items = new ArrayList<>(calls.size());
+    List<ShardId> watchedShards = new ArrayList<>(0);
+    for (Submitted each : jobs) {
+      int from = items.size();
+      for (Call call : each.job.calls()) {
+        items.add(new CoordinatedRequest.Item(call.scope(), call.item(), items.size() > from));
+      }
+      watchedShards.addAll(each.job.watchedShards());
+    }
     Coordinator.Outcome outcome =
         Coordinator.run(
-            node.table, cluster, new CoordinatedRequest(kind, items, first.watchedShards(), this));
-    return cluster.isAbandoned()
+            node.table, cluster, new CoordinatedRequest(kind, items, watchedShards, this));
+    return kind == CoordinatedRequest.Kind.BLOCKING
+            && cluster.isAbandoned()
             && outcome instanceof Coordinator.Outcome.Failed failed
             && failed.failure() != Shards.Failure.UNKNOWN
-        ? new Coordinator.Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, new BitSet())
+        ? Coordinator.Outcome.Replied.of(Reply.NIL_ARRAY)
         : outcome;
   }
 
@@ -167,10 +192,7 @@ final class JobRun implements CoordinatedRequest.Observer {
     int size = Math.ceilDiv(some.size(), parts);
     for (int from = 0; from < some.size(); from += size) {
       new JobRun(
-              node,
-              some.subList(from, Math.min(from + size, some.size())),
-              null,
-              JobQueues.Release.NONE)
+              node, some.subList(from, Math.min(from + size, some.size())), JobQueues.Release.NONE)
           .start();
     }
   }
@@ -179,29 +201,75 @@ final class JobRun implements CoordinatedRequest.Observer {
     jobs.forEach(each -> each.callback.accept(new Failed(failure)));
   }
 
-  private void reply(Coordinator.Outcome.Replied replied) {
-    long nanos = replied.steps() * STEP_NANOS / calls.size();
-    List<CallResult> results = new ArrayList<>(calls.size());
-    for (int i = 0; i < calls.size(); i++) {
-      Reply reply = replied.replies().get(i);
-      ScriptEvents ofCall = events[i];
-      if (ofCall != null) {
-        ofCall.commit(reply);
-      }
-      results.add(
-          new CallResult(
-              reply,
-              nanos,
-              ofCall == null ? List.of() : ofCall.denials(),
-              ofCall == null ? ScriptCallReport.EMPTY : ofCall.report(),
-              replied.spanningItems().get(i)));
-    }
+  /** The jobs of which nothing has run, and that may form the next group. */
+  private List<Submitted> postponedBy(Coordinator.Outcome.Replied replied) {
+    List<Submitted> postponed = new ArrayList<>(0);
     int from = 0;
     for (Submitted each : jobs) {
-      int to = from + each.job.calls().size();
-      each.callback.accept(new Replied(results.subList(from, to), cluster.indexes()));
-      from = to;
+      if (replied.postponed().get(from) && !replied.alone().get(from)) {
+        postponed.add(each);
+      }
+      from += each.job.calls().size();
     }
+    return postponed;
+  }
+
+  private void reply(Coordinator.Outcome.Replied replied) {
+    int from = 0;
+    for (Submitted each : jobs) {
+      int end = from + each.job.calls().size();
+      int to = from;
+      while (to < end && !replied.postponed().get(to)) {
+        to++;
+      }
+      boolean declinesNext = to < end && replied.alone().get(to);
+      if (to == from && declinesNext) {
+        runAlone(each);
+      } else if (to > from && !startsWaiting(each, replied.replies().get(from))) {
+        List<CallResult> results =
+            IntStream.range(from, to).mapToObj(i -> resultOf(replied, i)).toList();
+        each.callback.accept(new Replied(results, cluster.indexes(), declinesNext));
+      }
+      from = end;
+    }
+  }
+
+  /** A blocking command that has found nothing in a group waits alone. */
+  private boolean startsWaiting(Submitted job, Reply reply) {
+    BlockingWait wait = job.blockingWait;
+    if (wait == null
+        || jobs.size() == 1
+        || !(reply instanceof Reply.Nil || reply instanceof Reply.NilArray)) {
+      return false;
+    }
+    wait.retries();
+    runAlone(job);
+    return true;
+  }
+
+  /** Its deadline starts again, because the other members have used it. */
+  private void runAlone(Submitted job) {
+    if (job.job.kind() == CoordinatedRequest.Kind.GROUP) {
+      job.callback.accept(new Declined());
+    } else {
+      Submitted again =
+          new Submitted(job.job, job.blockingWait, node.newDeadlineNanos(), job.callback);
+      new JobRun(node, List.of(again), JobQueues.Release.NONE).start();
+    }
+  }
+
+  private CallResult resultOf(Coordinator.Outcome.Replied replied, int position) {
+    Reply reply = replied.replies().get(position);
+    ScriptEvents ofCall = events[position];
+    if (ofCall != null) {
+      ofCall.commit(reply);
+    }
+    return new CallResult(
+        reply,
+        replied.steps().get(position) * STEP_NANOS,
+        ofCall == null ? List.of() : ofCall.denials(),
+        ofCall == null ? ScriptCallReport.EMPTY : ofCall.report(),
+        replied.spanningItems().get(position));
   }
 
   @Override

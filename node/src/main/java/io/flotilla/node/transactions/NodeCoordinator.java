@@ -20,8 +20,10 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
@@ -66,6 +68,9 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   final CoordinatorMemory memory;
   final CommandTable table;
   final LocalShards shards;
+
+  /** The version of each shard's last answer to a read without locks. */
+  final Map<ShardId, Long> knownVersions = new ConcurrentHashMap<>();
 
   /**
    * Writes queue by key, and reads by their set of shards, so that no other shard can delay them.
@@ -128,20 +133,20 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
    * Sends one idempotent step to the shard's leader, and blocks until it responds or the deadline.
    */
   public Shards.Response sendAndWait(ShardId shard, TransactionStep step) {
-    try (ForwardedShards cluster = new ForwardedShards(this, StepRun.Caller.NODE, null)) {
+    try (ForwardedShards cluster = new ForwardedShards(this, StepRun.Caller.NODE)) {
       return cluster.exchange(List.of(new Shards.Request(shard, step, null))).getFirst();
     }
   }
 
   @Override
   public Withdrawal start(Job job, Consumer<Result> callback) {
-    JobRun.Submitted submitted = new JobRun.Submitted(job, newDeadlineNanos(), callback);
     BlockingWait wait =
         job.kind() == CoordinatedRequest.Kind.BLOCKING
             ? new BlockingWait(waitQueues, runtime)
             : null;
-    if (wait != null || !joinsGroup(submitted)) {
-      new JobRun(this, List.of(submitted), wait, JobQueues.Release.NONE).start();
+    JobRun.Submitted submitted = new JobRun.Submitted(job, wait, newDeadlineNanos(), callback);
+    if (!joinsGroup(submitted)) {
+      new JobRun(this, List.of(submitted), JobQueues.Release.NONE).start();
     }
     return wait == null ? clientLeft -> {} : wait::withdraw;
   }
@@ -150,9 +155,11 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   private boolean joinsGroup(JobRun.Submitted submitted) {
     Job job = submitted.job();
     ClusterView view = views.get();
+    boolean watches = !job.watchedShards().isEmpty();
     if (job.isTracked()
         || job.kind() == CoordinatedRequest.Kind.PIPELINE
-        || view.featureLevel() < FeatureLevel.SHARED_ROUNDS) {
+        || view.featureLevel()
+            < (watches ? FeatureLevel.INDEPENDENT_MEMBERS : FeatureLevel.SHARED_ROUNDS)) {
       return false;
     }
     Footprint footprint = new Footprint();
@@ -161,18 +168,20 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
       bytes += call.bytes();
       if (bytes > JobQueues.MAX_WEIGHT * BYTES_PER_WEIGHT
           || !call.usesKeys()
-          || !Routing.mayJoinGroup(table, call.item())) {
+          || !Routing.usesNamedKeys(table, call.item())) {
         return false;
       }
       footprint.add(table, call.scope().database(), call.item());
     }
     int weight = job.calls().size() + (int) (bytes / BYTES_PER_WEIGHT);
-    if (footprint.writes()) {
+    if (footprint.writes() || watches) {
       writes.submit(submitted, footprint.keys(), weight);
-    } else if (!footprint.hasScript()) {
+    } else if (!footprint.hasScript() && submitted.blockingWait() == null) {
       reads.submit(submitted, List.<ShardId[]>of(ownersOf(view, footprint.keys())), weight);
+    } else {
+      return false;
     }
-    return footprint.writes() || !footprint.hasScript();
+    return true;
   }
 
   private static ShardId[] ownersOf(ClusterView view, List<DatabaseKey> keys) {
@@ -191,7 +200,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
         order,
         (task, nanos) -> shards.home().schedule(task, nanos),
         maxWaitNanos,
-        (group, release) -> new JobRun(this, group, null, release).start());
+        (group, release) -> new JobRun(this, group, release).start());
   }
 
   ScriptEvents newScriptEvents(boolean monitored) {

@@ -85,7 +85,7 @@ final class ResolverTask {
   }
 
   private void resolve(ShardId self, OpenTransaction transaction) {
-    try (ForwardedShards cluster = new ForwardedShards(node, StepRun.Caller.NODE, null)) {
+    try (ForwardedShards cluster = new ForwardedShards(node, StepRun.Caller.NODE)) {
       Resolver.resolve(cluster, self, transaction, this::isGone);
     } catch (CancellationException e) {
       log.debug("a resolution was interrupted: transaction={}", transaction.id());

@@ -173,6 +173,12 @@ final class ClusterSimulation implements AutoCloseable {
     return new SimulatedClient(this, node, ++clients);
   }
 
+  /** Returns a client that may share its transactions with others. */
+  SimulatedClient newUntrackedClient(SimulatedNode node) {
+    SimulatedClient client = newClient(node);
+    return client.isTracking() ? newClient(node) : client;
+  }
+
   /** Sends a request over a new connection. */
   Invocation send(SimulatedNode node, Program program) {
     return newClient(node).send(program);

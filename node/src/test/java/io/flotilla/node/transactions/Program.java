@@ -1,6 +1,8 @@
 package io.flotilla.node.transactions;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.log.BatchItem;
 import java.util.ArrayList;
 import java.util.List;
@@ -60,7 +62,9 @@ record Program(Form form, int database, List<String> declared, List<String> line
   }
 
   boolean blocks() {
-    return is("BLPOP") || is("BLMOVE");
+    Command command =
+        form == Form.COMMAND ? SimulatedNode.TABLE.find(argv(words(lines.getFirst()))) : null;
+    return command != null && command.has(CommandFlag.BLOCKING);
   }
 
   static List<String> words(String line) {
@@ -77,8 +81,17 @@ record Program(Form form, int database, List<String> declared, List<String> line
       case "MGET", "DEL", "EXISTS" -> words.stream().skip(1).filter(key -> !key.startsWith("#"));
       case "MSET" -> IntStream.range(0, words.size() / 2).mapToObj(i -> words.get(2 * i + 1));
       case "RENAME", "BLPOP", "BLMOVE" -> words.stream().skip(1).limit(2);
-      default -> words.contains("@") ? KEYS.stream() : words.stream().skip(1).limit(1);
+      default -> words.contains("@") ? KEYS.stream() : keysInTable(words);
     };
+  }
+
+  private static Stream<String> keysInTable(List<String> words) {
+    byte[][] argv = argv(words);
+    Command command = SimulatedNode.TABLE.find(argv);
+    int[] indexes = command == null ? null : command.keyIndexes(argv);
+    return indexes == null || indexes.length == 0
+        ? words.stream().skip(1).limit(1)
+        : IntStream.of(indexes).mapToObj(words::get);
   }
 
   /** The requests that show the state of its keys. */

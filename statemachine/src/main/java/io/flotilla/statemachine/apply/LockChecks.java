@@ -9,6 +9,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
@@ -31,8 +32,9 @@ import org.jspecify.annotations.Nullable;
  *   MULTI                                              for those of its commands, and the watched keys
  *   a script or a SORT pattern, which cannot pause     for its slots, or its whole database
  *   FLUSHDB, FLUSHALL, SWAPDB                          for their databases
+ *   KEYS, SCAN, DBSIZE or RANDOMKEY in MULTI           for their database
  *   LOCK with waits                                    for the locks of other transactions
- *   KEYS, SCAN, DBSIZE, RANDOMKEY, all other steps     never
+ *   those listings alone, and all other steps          never
  * </pre>
  *
  * <p>Confined to the shard loop.
@@ -214,7 +216,13 @@ public final class LockChecks {
     Scope selected = scope;
     for (byte[][] argv : transaction.commands()) {
       if (!DatabaseArguments.isSelect(argv)) {
-        addCommand(footprint, selected, find(argv), argv);
+        Command command = find(argv);
+        addCommand(footprint, selected, command, argv);
+        if (command != null
+            && command.coverage() == Coverage.DATABASE
+            && state.featureLevel >= FeatureLevel.LISTINGS_WAIT) {
+          footprint.addDatabase(selected.database());
+        }
         continue;
       }
       // At the cluster port, an import selects its database with the first command.
@@ -241,6 +249,8 @@ public final class LockChecks {
           addCommand(footprint, Scope.plain(call.database(), true), find(call.argv()), call.argv());
       case Operation.Version version -> footprint.addKey(version.key());
       case Operation.StreamPosition position -> footprint.addKey(position.key());
+      case Operation.Watch watch -> footprint.addKey(watch.key());
+      case Operation.IsLocked query -> {}
       case Operation.Source source -> {}
       case Operation.Peek peek -> {}
       case Operation.Environment environment -> {}

@@ -20,18 +20,21 @@ public final class PredictedKeys implements AutoCloseable {
   /** What a write to a large value copies for each step of its work, roughly. */
   private static final int COPIED_BYTES_PER_STEP = 64;
 
-  /** A call that takes longer than a round trip is not worth running twice. */
-  private static final long MAX_STEPS = 20_000;
+  /** A read that takes longer than a round trip is not worth running twice. */
+  private static final long MAX_READ_STEPS = 20_000;
 
   private final Databases databases;
   private final WriteContext context;
   private final ScratchKeys keys = new ScratchKeys();
+  private final long maxSteps;
   private long bytes;
+  private long steps;
 
   /** The part of the large values that is still shared with their originals. */
   private long sharedBytes;
 
-  PredictedKeys(WriteContext context) {
+  PredictedKeys(WriteContext context, long maxSteps) {
+    this.maxSteps = maxSteps;
     this.databases = context.databases();
     this.context = context;
   }
@@ -62,17 +65,31 @@ public final class PredictedKeys implements AutoCloseable {
     return bytes;
   }
 
+  /** The work of all calls. */
+  public long steps() {
+    return steps;
+  }
+
+  /** Whether all of the copies could be changed within this much memory. */
+  public boolean fitUnshared(long maxBytes) {
+    return bytes + sharedBytes <= maxBytes;
+  }
+
   /**
    * Runs a call on keys that were added. Returns null if it exceeds a limit, which may leave them
    * changed.
    */
   public @Nullable Reply run(Command command, Operation.Call call, long timeMillis, long maxBytes) {
     Meter meter = context.meter();
-    meter.beginItem(new Meter.Limits(maxBytes, maxBytes, maxBytes, MAX_STEPS), true);
+    // Without a write, no later call on its keys could be predicted.
+    long writeSteps = fitUnshared(maxBytes) ? maxSteps : (maxBytes - bytes) / COPIED_BYTES_PER_STEP;
+    long limit = Math.max(MAX_READ_STEPS, command.writes() ? Math.min(writeSteps, maxSteps) : 0);
+    meter.beginItem(new Meter.Limits(maxBytes, maxBytes, maxBytes, limit), true);
     databases.beginWrite(timeMillis, 0);
     Reply reply = DirectCalls.run(context, command, call);
     long unshared =
         command.writes() ? Math.min(sharedBytes, meter.usedSteps() * COPIED_BYTES_PER_STEP) : 0;
+    steps += meter.usedSteps();
     sharedBytes -= unshared;
     bytes += unshared + Math.max(0, meter.grownBytes());
     return meter.hasRejected() || meter.stepsLeft() <= 0 ? null : reply;

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.UndoRecord;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -19,7 +20,9 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Returns a plain client's script to its node when it reaches a key that another shard has, or that
- * a transaction has locked. The whole item is undone, and the node runs it again across shards.
+ * a transaction has locked. The whole item is undone, and the node runs it again across shards. The
+ * same happens just before the item would be too large to undo, because it may still reach such a
+ * key.
  *
  * <p>Confined to the shard loop.
  */
@@ -48,6 +51,10 @@ final class ScriptRedirection implements UndoRecord.Limit {
   private final CommandExecutor executor;
   private ShardState state;
   private boolean active;
+
+  /** See {@link BatchItem.Forwarded#exceedsCoordinator}. */
+  private boolean exceedsCoordinator;
+
   private @Nullable BatchItem current;
 
   /** The error for an item whose undo record has ended. */
@@ -61,6 +68,11 @@ final class ScriptRedirection implements UndoRecord.Limit {
   /** Switches to this state. */
   void rebind(ShardState newState) {
     state = newState;
+  }
+
+  /** Called before a forwarded item starts. */
+  void setExceedsCoordinator(boolean exceeds) {
+    exceedsCoordinator = exceeds;
   }
 
   /** Whether a script of the current item or read can meet such a key. */
@@ -101,14 +113,29 @@ final class ScriptRedirection implements UndoRecord.Limit {
 
   /** If large values do not fit a second time, the meter bounds the memory of their changes. */
   @Override
-  public boolean allows(long ownBytes, long sharedBytes) {
+  public void grown(long ownBytes, long sharedBytes) {
     Meter meter = executor.meter();
     long leftBytes = meter.limits().replyBytes() - ownBytes;
-    if (sharedBytes <= leftBytes) {
-      return true;
+    if (sharedBytes > leftBytes) {
+      meter.onDisplacedBytesAbove(leftBytes, this::onRecordFull);
+      if (meter.displacedBytes() > leftBytes) {
+        onRecordFull();
+      }
     }
-    meter.onDisplacedBytesAbove(leftBytes, state.databases().undoRecord()::drop);
-    return meter.displacedBytes() <= leftBytes;
+  }
+
+  private void onRecordFull() {
+    UndoRecord record = state.databases().undoRecord();
+    BatchItem item = current;
+    executor.meter().onDisplacedBytesAbove(Long.MAX_VALUE, () -> {});
+    if (item != null
+        && record.isRecording()
+        && state.featureLevel >= FeatureLevel.EARLY_REDIRECTION
+        && !exceedsCoordinator
+        && mayLeaveShard(item, executor.scope().database() == Databases.FIRST)) {
+      throw new Redirected();
+    }
+    record.drop();
   }
 
   /** Called when a logged item starts. */
@@ -118,17 +145,15 @@ final class ScriptRedirection implements UndoRecord.Limit {
     }
   }
 
-  /**
-   * Redirects the item before a flush, which cannot be undone. An item that may call SWAPDB stays,
-   * because no coordinator runs that. So does one that uses only a numbered database.
-   */
+  /** Redirects the item before a flush, which cannot be undone. */
   void beforeCommand(Command command) {
     BatchItem item = current;
     if (item == null || !command.writes() || !state.databases().undoRecord().isRecording()) {
       return;
     }
     boolean flushes = command.coverage().hasUnnamedKeys();
-    if (flushes && !staysInDatabase(item, command) && !mayCall(item, List.of("swapdb"))) {
+    if (flushes
+        && mayLeaveShard(item, command.coverage().includesDatabase0(executor.scope().database()))) {
       throw new Redirected();
     }
     if (flushes || command.coverage() == Coverage.NAMED_DATABASES) {
@@ -136,9 +161,13 @@ final class ScriptRedirection implements UndoRecord.Limit {
     }
   }
 
-  private boolean staysInDatabase(BatchItem item, Command flush) {
-    return !flush.coverage().includesDatabase0(executor.scope().database())
-        && !mayCall(item, List.of("select", "move", "copy", "flushall"));
+  /**
+   * An item that may call SWAPDB stays, because no coordinator runs that. So does one that uses
+   * only a numbered database.
+   */
+  private boolean mayLeaveShard(BatchItem item, boolean usesDatabase0) {
+    return (usesDatabase0 || mayCall(item, List.of("select", "move", "copy", "flushall")))
+        && !mayCall(item, List.of("swapdb"));
   }
 
   private boolean mayCall(BatchItem item, List<String> names) {

@@ -454,6 +454,7 @@ public final class ShardStateMachine {
     if (known != null) {
       return known;
     }
+    executor.redirection().setExceedsCoordinator(item.exceedsCoordinator());
     Reply reply =
         runLogged(
             item.item(),

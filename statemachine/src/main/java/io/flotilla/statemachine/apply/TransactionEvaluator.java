@@ -35,6 +35,7 @@ import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -48,6 +49,9 @@ import org.jspecify.annotations.Nullable;
  */
 final class TransactionEvaluator {
   private static final long DEFAULT_MAX_BYTES = 64 << 20;
+
+  /** The work of an operation that is reported separately: about 10 microseconds. */
+  private static final long COSTLY_STEPS = 1000;
 
   private static final EntryBudget WITHOUT_LOCKS = new EntryBudget(0, 0, 0, 0);
 
@@ -96,6 +100,9 @@ final class TransactionEvaluator {
   /** Distinguishes the versions of this state from those of one that a snapshot has replaced. */
   private long firstIndex;
 
+  /** A snapshot lacks the times of unversioned changes, so any key may have changed by then. */
+  private long firstVersion;
+
   TransactionEvaluator(CommandExecutor executor, ReservedGrowth reserved, ShardState state) {
     this.reserved = reserved;
     this.executor = executor;
@@ -106,6 +113,7 @@ final class TransactionEvaluator {
     if (!newState.equals(state)) {
       state = newState;
       firstIndex = state.index;
+      firstVersion = state.version();
       attempts.clear();
       scratch = null;
       totalBytes = 0;
@@ -278,6 +286,8 @@ final class TransactionEvaluator {
             keys.addAll(CommandKeys.of(call.database(), commandOf(call), call.argv()));
         case Operation.Version version -> keys.add(version.key());
         case Operation.StreamPosition position -> keys.add(position.key());
+        case Operation.Watch watch -> keys.add(watch.key());
+        case Operation.IsLocked query -> {}
         case Operation.Source source -> {}
         case Operation.Peek peek -> {}
         case Operation.Environment environment -> {}
@@ -333,6 +343,7 @@ final class TransactionEvaluator {
     private @Nullable WriteContext onCopies;
     private long replyBytes;
     private boolean usedClock;
+    private long lastChange = firstVersion;
     private Reply.@Nullable Error exceeded;
 
     Pass(
@@ -364,8 +375,13 @@ final class TransactionEvaluator {
       state.databases().beginRead(timeMillis, timeMillis);
       long stepsBefore = progress.steps;
       List<Reply> replies = new ArrayList<>(operations.size());
+      SortedMap<Integer, Long> costlySteps = new TreeMap<>();
       for (int i = 0; i < operations.size() && exceeded == null; i++) {
+        long before = progress.steps;
         replies.add(run(operations.get(i)));
+        if (progress.steps - before >= COSTLY_STEPS) {
+          costlySteps.put(i, progress.steps - before);
+        }
         if (replyBytes > maxReplyBytes) {
           exceeded = Meter.replyTooLarge(maxReplyBytes);
         }
@@ -379,7 +395,15 @@ final class TransactionEvaluator {
       cost.steps = progress.steps - stepsBefore;
       return exceeded != null
           ? exceeded
-          : new StepResult.Evaluated(timeMillis, cost.steps, replies, usedClock).toReply();
+          : new StepResult.Evaluated(
+                  timeMillis,
+                  cost.steps,
+                  replies,
+                  usedClock,
+                  state.version(),
+                  lastChange,
+                  costlySteps)
+              .toReply();
     }
 
     private Reply run(Operation operation) {
@@ -388,6 +412,9 @@ final class TransactionEvaluator {
             case Operation.Call call -> call(call);
             case Operation.Version version -> version(version.key());
             case Operation.StreamPosition position -> position(position.key());
+            case Operation.Watch watch -> Reply.yesNo(isUnchanged(watch));
+            case Operation.IsLocked query ->
+                Reply.yesNo(state.transactions.holderOf(query.key()) != null);
             case Operation.Source source -> source(source);
             case Operation.Peek peek -> KeyCopy.peek(state.databases(), peek);
             case Operation.Environment known -> Workspace.environment(state, known);
@@ -398,17 +425,25 @@ final class TransactionEvaluator {
       return reply;
     }
 
+    private boolean isUnchanged(Operation.Watch watch) {
+      DatabaseKey key = watch.key();
+      Databases databases = state.databases();
+      return !databases.at(key.database()).isRemovalDue(key.key())
+          && databases.watchTokens().isUnchanged(key.database(), key.key(), watch.token());
+    }
+
     /** Before the sweep, an expired key can have the version that it had when it was absent. */
     private Reply version(DatabaseKey key) {
       Keyspace keyspace = state.databases().at(key.database());
-      return keyspace.isRemovalDue(key.key())
-          ? Operation.UNSTABLE
-          : Reply.integer(
-              DeterministicRandom.seed(
-                  firstIndex,
-                  keyspace.versionOf(key.key()),
-                  2 * keyspace.lastUnversionedChange(key.key())
-                      + (keyspace.typeOf(key.key()) == null ? 0 : 1)));
+      if (keyspace.isRemovalDue(key.key())) {
+        return Operation.UNSTABLE;
+      }
+      long version = keyspace.versionOf(key.key());
+      long unversioned = keyspace.lastUnversionedChange(key.key());
+      lastChange = Math.max(lastChange, Math.max(version, unversioned));
+      return Reply.integer(
+          DeterministicRandom.seed(
+              firstIndex, version, 2 * unversioned + (keyspace.typeOf(key.key()) == null ? 0 : 1)));
     }
 
     private Reply position(DatabaseKey key) {

@@ -193,7 +193,8 @@ public final class Workspace {
             predicted,
             state.settings.at(state.featureLevel).limits(),
             state.featureLevel,
-            executor.scripts()));
+            executor.scripts()),
+        maxSteps());
   }
 
   /** Starts an item, whose scripts and node commands share one set of limits. */

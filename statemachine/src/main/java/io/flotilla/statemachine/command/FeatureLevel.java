@@ -236,6 +236,15 @@ public final class FeatureLevel {
   /** From this level on, a node can report that it is delayed, or backs off after a fault. */
   public static final int FITNESS_BACKOFF = 6;
 
+  /** From this level on, a group checks each member's watched keys, and finds the locked ones. */
+  public static final int INDEPENDENT_MEMBERS = 6;
+
+  /** From this level on, a script goes to its coordinator before it is too large to be undone. */
+  public static final int EARLY_REDIRECTION = 6;
+
+  /** From this level on, a listing in a transaction waits for the locks of its database. */
+  public static final int LISTINGS_WAIT = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 

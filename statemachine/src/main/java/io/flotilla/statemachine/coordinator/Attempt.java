@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.coordinator;
 
+import static io.flotilla.statemachine.coordinator.AttemptMemory.OPERATION_BYTES;
 import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.command.DatabaseKey;
@@ -19,6 +20,7 @@ import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
@@ -53,15 +55,6 @@ final class Attempt implements AutoCloseable {
     }
   }
 
-  static final String TOO_LARGE =
-      "the values that a request across shards transfers or writes exceed write.max-command-mebibytes or a sixteenth of the heap; give its keys a common hash tag";
-
-  /** The memory of a key here and of its lock, apart from its name. */
-  private static final int KEY_BYTES = 256;
-
-  /** The memory of an operation, apart from its arguments and its reply. */
-  private static final int OPERATION_BYTES = 128;
-
   final TransactionTime time;
   final AwaitedKeys awaited = new AwaitedKeys();
 
@@ -81,6 +74,13 @@ final class Attempt implements AutoCloseable {
   private final Participant home;
   private final StepResults results;
   private final CommitProtocol protocol;
+  private final AttemptMemory memory;
+
+  /** Null if it locks. */
+  private final @Nullable UnlockedReads reads;
+
+  /** The work that leaders have done for each item in the current execution. */
+  private final long[] steps;
 
   /** Effects on the home that use no key, and so need no evaluation. */
   private final List<Operation.Call> homeEffects = new ArrayList<>();
@@ -90,11 +90,8 @@ final class Attempt implements AutoCloseable {
   /** Set during an execution that predicts replies. */
   @Nullable Predictor predictor;
 
-  /** The shard that a read without locks visits last, so that it need not validate it. */
-  @Nullable ShardId busyShard;
-
-  /** The shard of the last exchange, if it was alone in that and had no earlier evaluation. */
-  private @Nullable Participant readLast;
+  /** The position of the current item. */
+  private int item;
 
   /** The shards whose keys the current item has used. */
   private final Set<Participant> usedByItem = new LinkedHashSet<>();
@@ -102,23 +99,25 @@ final class Attempt implements AutoCloseable {
   /** Whether the current item has made a call that a shard would have redirected. */
   private boolean itemNeedsCoordinator;
 
-  /** The memory of the queued operations with predicted replies. */
-  private long unverifiedBytes;
-
   /** Whether a queued call has a reply that is yet to be counted. */
   private boolean awaitsReply;
 
   private boolean overLimit;
   private boolean mispredicted;
   private int rounds;
-  private int evaluations;
-  private long steps;
-  private long replyBytes;
-  private long writtenBytes;
-  private long retainedBytes;
 
+  /**
+   * Starts an attempt.
+   *
+   * @param busyShard the shard at which a read without locks has found a change
+   */
   Attempt(
-      Shards shards, CoordinatedRequest request, Footprint footprint, Mode mode, boolean yields) {
+      Shards shards,
+      CoordinatedRequest request,
+      Footprint footprint,
+      Mode mode,
+      boolean yields,
+      @Nullable ShardId busyShard) {
     this.yields = yields;
     this.shards = shards;
     this.request = request;
@@ -135,12 +134,17 @@ final class Attempt implements AutoCloseable {
                 : footprint.keys.getFirst().owningSlot());
     this.results = new StepResults(shards);
     this.protocol = new CommitProtocol(shards, home, participants.values(), time);
+    this.memory = new AttemptMemory(shards, results);
+    this.reads = mode.locks() ? null : new UnlockedReads(shards, results, busyShard);
+    this.steps = new long[request.items().size()];
     if (mode.locks()) {
       home.needsLock = true;
       useKnownKeys();
       lockDatabases();
     }
-    List<BatchItem.Watched> watched = Footprint.watchedBy(first.item());
+    // A group checks each member's conditions separately; see checkWatched.
+    List<BatchItem.Watched> watched =
+        request.isGroup() ? List.of() : Footprint.watchedBy(first.item());
     for (int i = 0; i < watched.size(); i++) {
       Participant owner =
           ownerOf(Databases.owningSlot(watched.get(i).database(), watched.get(i).key()));
@@ -156,9 +160,13 @@ final class Attempt implements AutoCloseable {
     return placement;
   }
 
-  /** The work of the evaluations so far. */
-  long steps() {
-    return steps;
+  /** The work that leaders have done for an item in the current execution. */
+  long stepsOf(int position) {
+    return steps[position];
+  }
+
+  int rounds() {
+    return rounds;
   }
 
   /** Whether the leader of a locked shard is over its memory limit. */
@@ -166,12 +174,9 @@ final class Attempt implements AutoCloseable {
     return overLimit;
   }
 
-  /**
-   * The memory that it holds between executions: key lists, replies, and writes with their
-   * encoding.
-   */
+  /** The memory that it holds between executions. */
   long retainedBytes() {
-    return retainedBytes + replyBytes + 2 * writtenBytes;
+    return memory.totalBytes();
   }
 
   /** The keys that it has locked, or locks in the next round. */
@@ -179,9 +184,9 @@ final class Attempt implements AutoCloseable {
     return participants.values().stream().flatMap(each -> each.keys.stream());
   }
 
-  void beginItem() {
+  void beginItem(int position) {
+    item = position;
     usedByItem.clear();
-    awaited.beginItem();
     itemNeedsCoordinator = false;
   }
 
@@ -204,13 +209,12 @@ final class Attempt implements AutoCloseable {
   void restart() {
     participants.values().forEach(Participant::restart);
     homeEffects.clear();
-    unverifiedBytes = 0;
     awaitsReply = false;
     time.restart();
     awaited.restart();
-    steps = 0;
-    replyBytes = 0;
-    writtenBytes = 0;
+    memory.restart();
+    Arrays.fill(steps, 0);
+    item = 0;
   }
 
   private Participant ownerOf(int slot) {
@@ -235,7 +239,7 @@ final class Attempt implements AutoCloseable {
       return owner;
     }
     if (!mode.locks()) {
-      owner.versions.add(new Queued(new Operation.Version(key), false));
+      owner.versions.add(new Queued(new Operation.Version(key), false, item));
       owner.queue.add(owner.versions.getLast());
     } else {
       owner.unlocked.add(key);
@@ -244,13 +248,22 @@ final class Attempt implements AutoCloseable {
     if (rounds > 0) {
       footprint.keys.add(key); // The next attempt knows it from the start, and can wait for it.
     }
-    retain(KEY_BYTES + 2L * key.key().length);
+    memory.addKey(key);
     return owner;
   }
 
   /** Queues a read of these keys, which one shard owns; of the home if there are none. */
   Supplier<Reply> read(List<DatabaseKey> keys, Operation operation) {
     return queue(useAll(keys), keys, operation, false);
+  }
+
+  /** Queues the check of a group member's watched key, whose token this shard has issued. */
+  Supplier<Reply> checkWatched(BatchItem.Watched watched, ShardId issuer) {
+    DatabaseKey key = new DatabaseKey(watched.database(), watched.key());
+    // Versions are not comparable between shards.
+    return ownerOf(key.owningSlot()).shard.equals(issuer)
+        ? read(List.of(key), new Operation.Watch(key, watched.version()))
+        : Execution.known(Reply.ZERO);
   }
 
   /** Queues a read without a prediction, which could take a round trip for each key. */
@@ -359,30 +372,17 @@ final class Attempt implements AutoCloseable {
 
   private void addWrite(Operation.Call call) {
     requireLocks();
-    writtenBytes += Effects.sizeOf(call);
-    if (writtenBytes > shards.maxCommandBytes()) {
-      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, TOO_LARGE);
-    }
-    if (writtenBytes > shards.memoryBytes() && !shards.hasFullMemory()) {
-      throw new AttemptFailed(new Cause.NeedsMemory());
-    }
-  }
-
-  private void retain(long bytes) {
-    retainedBytes += bytes;
-    if (retainedBytes > shards.memoryBytes()) {
-      throw overLimit(Meter.replyTooLarge(shards.memoryBytes()));
-    }
+    memory.addWrite(Effects.sizeOf(call));
   }
 
   private Supplier<Reply> queue(
       Participant owner, List<DatabaseKey> keys, Operation operation, boolean mustSucceed) {
-    retain(OPERATION_BYTES);
+    memory.retain(OPERATION_BYTES);
+    Queued queued = new Queued(operation, mustSucceed, item);
     if (request.isGroup() && mode.locks() && operation instanceof Operation.Call call) {
-      retain((long) OPERATION_BYTES / 2 * keys.size());
-      awaited.called(keys, call, !owner.writes.isEmpty() && owner.writes.getLast().equals(call));
+      memory.retain((long) OPERATION_BYTES / 2 * keys.size());
+      awaited.called(keys, queued, !owner.writes.isEmpty() && owner.writes.getLast().equals(call));
     }
-    Queued queued = new Queued(operation, mustSucceed);
     owner.queue.add(queued);
     Reply predicted =
         predictor != null && operation instanceof Operation.Call call
@@ -404,9 +404,7 @@ final class Attempt implements AutoCloseable {
 
   private void addPrediction(Participant owner, long bytes, long callBytes) {
     owner.predictedBytes += bytes;
-    replyBytes += bytes;
-    unverifiedBytes += OPERATION_BYTES + callBytes + bytes;
-    if (unverifiedBytes > shards.memoryBytes() / 2) {
+    if (memory.addPrediction(bytes, callBytes)) {
       runRound();
     }
   }
@@ -419,7 +417,7 @@ final class Attempt implements AutoCloseable {
     if (reply instanceof Reply.Error) {
       runRound();
       predictor = null; // Its copies keep the writes.
-      participants.forEach((shard, each) -> each.rewind(before.getOrDefault(shard, 0)));
+      participants.forEach((shard, each) -> each.rewind(before.getOrDefault(shard, 0), item));
     }
     return reply;
   }
@@ -433,24 +431,20 @@ final class Attempt implements AutoCloseable {
     if (awaitsReply) {
       runRound(); // These replies are retained.
     }
-    long before = replyBytes;
+    long before = memory.replyBytes();
     Reply reply = task.get();
-    replyBytes = before + (inScript ? 0 : ReplySize.of(reply));
-    if (replyBytes > shards.memoryBytes()) {
-      throw overLimit(Meter.replyTooLarge(shards.memoryBytes()));
-    }
+    memory.setReplyBytes(before + (inScript ? 0 : ReplySize.of(reply)));
     return reply;
   }
 
   /** Runs an operation without keys on any shard, outside the transaction. */
   Reply ask(ShardId shard, Operation operation) {
+    return askAll(shard, List.of(operation)).getFirst();
+  }
+
+  List<? extends Reply> askAll(ShardId shard, List<Operation> operations) {
     checkDeadline();
-    TransactionStep.Evaluate step =
-        new TransactionStep.Evaluate(null, 0, true, shards.memoryBytes(), List.of(operation));
-    return results
-        .evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
-        .replies()
-        .getFirst();
+    return results.ask(shard, operations);
   }
 
   // ---------------------------------------------------------------- rounds
@@ -471,17 +465,17 @@ final class Attempt implements AutoCloseable {
     }
     boolean waits = mode == Mode.ORDERED && rounds == 0;
     boolean wasOverLimit = overLimit;
-    rounds++;
-    unverifiedBytes = 0;
+    if (rounds++ == 0 && reads != null) {
+      reads.begin(all);
+    }
+    memory.onRound();
     awaitsReply = false;
     mispredicted = false;
-    Participant busy = busyShard == null || mode.locks() ? null : participants.get(busyShard);
     // A large request may need nearly all of its memory for one shard's replies.
     if (waits || shards.hasFullMemory()) {
       all.forEach(each -> exchange(List.of(each), waits));
-    } else if (busy != null && all.size() > 1 && all.contains(busy)) {
-      exchange(all.stream().filter(each -> !each.equals(busy)).toList(), false);
-      exchange(List.of(busy), false);
+    } else if (reads != null) {
+      reads.exchangesOf(all).forEach(each -> exchange(each, false));
     } else {
       exchange(all, false);
     }
@@ -514,8 +508,10 @@ final class Attempt implements AutoCloseable {
   private void exchange(List<Participant> round, boolean waits) {
     assert !waits || (round.size() == 1 && mayWaitAt(round.getFirst()))
         : "waits out of order at shard " + round.getFirst().shard;
-    readLast = round.size() == 1 && round.getFirst().sequence == 0 ? round.getFirst() : null;
-    long maxReplyBytes = Math.max(0, shards.memoryBytes() - replyBytes) / round.size();
+    if (reads != null) {
+      reads.sending(round);
+    }
+    long maxReplyBytes = memory.freeReplyBytes() / round.size();
     List<Shards.Response> responses =
         shards.exchange(
             round.stream().map(each -> nextRequest(each, waits, maxReplyBytes)).toList());
@@ -578,17 +574,8 @@ final class Attempt implements AutoCloseable {
         throw new AttemptFailed(new Cause.CannotWait());
       }
       StepResult.Locked locked = (StepResult.Locked) results.of(response, position++);
-      from.holdsLocks = true;
-      from.needsLock = false;
-      if ((from.unlockedDatabases >> Databases.FIRST & 1) != 0) {
-        from.lockedSlots = locked.servedSlots();
-      }
-      from.lockedDatabases |= from.unlockedDatabases;
-      from.unlockedDatabases = 0;
-      from.lockIndex = response.index();
       locked.awaited().forEach(each -> awaited.add(from.unlocked.get(each)));
-      from.unlocked.clear();
-      from.watched.clear();
+      from.locked(locked, response.index());
       overLimit |= locked.overLimit();
       time.locked(from, locked);
     }
@@ -599,10 +586,12 @@ final class Attempt implements AutoCloseable {
   }
 
   private void receive(Participant from, StepResult.Evaluated evaluated) {
-    evaluations++;
-    steps += evaluated.steps();
+    assert evaluated.replies().size() == from.queue.size() : "an operation has no reply";
+    addSteps(from.queue, evaluated);
     time.evaluated(evaluated);
-    from.restarts = false;
+    if (reads != null) {
+      reads.evaluated(from, evaluated);
+    }
     for (int i = 0; i < from.queue.size(); i++) {
       Queued queued = from.queue.get(i);
       Reply reply = evaluated.replies().get(i);
@@ -616,13 +605,28 @@ final class Attempt implements AutoCloseable {
       if (queued.reply != null) {
         mispredicted |= !Predictor.matches(queued.reply, reply);
       } else if (queued.operation instanceof Operation.Call) {
-        replyBytes += ReplySize.of(reply);
+        memory.addReply(ReplySize.of(reply));
       }
       queued.reply = reply;
-      retainedBytes -= queued.operation instanceof Operation.Version ? 0 : OPERATION_BYTES;
+      if (!(queued.operation instanceof Operation.Version) && !queued.isRepetition) {
+        memory.retain(-OPERATION_BYTES);
+      }
     }
-    from.queue.clear();
-    from.predictedBytes = 0;
+    from.evaluated();
+  }
+
+  /** The operations that the leader does not report separately share the rest of its work. */
+  private void addSteps(List<Queued> operations, StepResult.Evaluated evaluated) {
+    long rest = evaluated.steps();
+    for (Map.Entry<Integer, Long> costly : evaluated.costlySteps().entrySet()) {
+      steps[operations.get(costly.getKey()).item] += costly.getValue();
+      rest -= costly.getValue();
+    }
+    for (int i = 0; i < operations.size(); i++) {
+      long share = rest / (operations.size() - i);
+      steps[operations.get(i).item] += share;
+      rest -= share;
+    }
   }
 
   /** The failure for an exceeded limit, which may only be that of a small request. */
@@ -638,51 +642,17 @@ final class Attempt implements AutoCloseable {
    * @return false if its outcome is unknown
    */
   boolean commit() {
-    if (!mode.locks()) {
-      validate();
+    assert participants.values().stream().noneMatch(Participant::hasWork) : "a round is missing";
+    if (reads != null) {
+      assert homeEffects.isEmpty() : "writes without locks";
+      reads.validate(participants.values(), time.forSteps(), readsWait());
       shards.count(Shards.Event.VALIDATED_READ);
       return true;
     }
+    assert participants.values().stream().allMatch(each -> each.holdsLocks || each.writes.isEmpty())
+        : "writes without locks";
     home.writes.addAll(homeEffects);
     return protocol.commit(requireNonNull(id));
-  }
-
-  /**
-   * Every key was unchanged and unlocked between its read and this round, so all were at its start,
-   * and at the last read.
-   */
-  private void validate() {
-    List<Participant> read =
-        participants.values().stream()
-            .filter(each -> !each.versions.isEmpty() && !each.equals(readLast))
-            .toList();
-    if (evaluations < 2 || read.isEmpty()) {
-      return;
-    }
-    List<Shards.Response> responses =
-        shards.exchange(
-            read.stream()
-                .map(each ->
-                    new Shards.Request(
-                        each.shard,
-                        null,
-                        new TransactionStep.Evaluate(
-                            null,
-                            0,
-                            true,
-                            0,
-                            each.versions.stream().map(version -> version.operation).toList(),
-                            time.forSteps(),
-                            readsWait())))
-                .toList());
-    for (int i = 0; i < read.size(); i++) {
-      if (!results
-          .evaluated(responses.get(i), 0)
-          .replies()
-          .equals(read.get(i).versions.stream().map(each -> each.reply).toList())) {
-        throw new AttemptFailed(new Cause.Changed(read.get(i).shard));
-      }
-    }
   }
 
   /** Aborts the attempt unless it has committed or may have. */

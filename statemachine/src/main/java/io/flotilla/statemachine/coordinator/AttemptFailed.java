@@ -28,6 +28,9 @@ final class AttemptFailed extends RuntimeException {
     /** A predicted reply was wrong. The attempt goes on with another execution. */
     record Mispredicted() implements Cause {}
 
+    /** A group leaves out an item that has begun. It goes on with another execution. */
+    record MemberLeft() implements Cause {}
+
     record WatchFailed() implements Cause {}
 
     /** The whole request gets this error. */

@@ -1,22 +1,38 @@
 package io.flotilla.statemachine.coordinator;
 
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Operation;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.function.Predicate;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Runs one request in attempts, until one takes effect or the deadline passes.
  *
  * <pre>
- *   READ ── writes, or fails validation twice ─▶ PARALLEL ── conflict ─▶ ORDERED
+ *   the attempt ends with    the next attempt
+ *   NeedsLocks               PARALLEL
+ *   Changed                  the same, with the busy shard last; ORDERED the second time
+ *   Conflict                 WAITING_READ without locks, and ORDERED with them or the third time
+ *   CannotWait               the same, after a pause
+ *   NeedsMemory              the same, with the full memory
+ *   Mispredicted             the same, without predictions
+ *   StepFailed               after a pause, in a mode that waits; none if it is too large
+ *   Rejected                 none, unless it may come from a prediction or from reads without locks
+ *   WatchFailed              none
  * </pre>
+ *
+ * <p>A group or pipeline has no further attempt unless it waits for a lock; see {@link #decline}.
  *
  * <p>Only an ORDERED attempt waits for locks while it has any, and only while it holds none of a
  * later shard, so attempts cannot deadlock. No attempt waits for a lock with the memory of a
@@ -36,6 +52,19 @@ public final class Coordinator {
    */
   private static final int MAX_TIMES_YIELDED = 40;
 
+  /**
+   * A script has used up its deadline itself only if it has done this much, about 0.1 s of work.
+   */
+  private static final long LONG_SCRIPT_STEPS = 10_000_000;
+
+  private static final int LONG_SCRIPT_ROUNDS = 200;
+
+  private static final Outcome SCRIPT_TOO_LONG =
+      new Outcome.Failed(
+          Shards.Failure.TOO_LARGE,
+          "the script needs longer than write.deadline-millis across shards, so a retry would fail"
+              + " too; let each call do less, or give its keys a common hash tag");
+
   private static final Outcome KEYS_HELD =
       new Outcome.Failed(Shards.Failure.OVERLOADED, "other transactions hold its keys");
 
@@ -44,10 +73,19 @@ public final class Coordinator {
     /**
      * The replies, one for each item.
      *
-     * @param steps the work of the last attempt, in steps of about 10 ns
+     * @param steps the work of each item in the last execution, in steps of about 10 ns
      * @param spanningItems the positions of the items that no single shard could have run
+     * @param postponed the items that a group has left out, whose replies mean nothing
+     * @param alone those among them that must not join another group
      */
-    record Replied(List<Reply> replies, long steps, BitSet spanningItems) implements Outcome {}
+    record Replied(
+        List<Reply> replies, List<Long> steps, BitSet spanningItems, BitSet postponed, BitSet alone)
+        implements Outcome {
+      /** The reply to a request of one item that had no effect. */
+      public static Replied of(Reply reply) {
+        return new Replied(List.of(reply), List.of(0L), new BitSet(), new BitSet(), new BitSet());
+      }
+    }
 
     /** It has no reply. Only {@link Shards.Failure#UNKNOWN} means that it may have run. */
     record Failed(Shards.Failure failure, String reason) implements Outcome {}
@@ -72,6 +110,8 @@ public final class Coordinator {
   /** Grows by the keys that scripts use without declaring them. */
   private final Footprint footprint = new Footprint();
 
+  private final Members members;
+
   private Attempt.Mode mode;
   private int unlockedAttempts;
   private int timesYielded;
@@ -84,6 +124,14 @@ public final class Coordinator {
 
   private boolean needsFullMemory;
 
+  /** When the request began, and the time that a long script has since spent in its executions. */
+  private final long startMicros;
+
+  private long longScriptMicros;
+
+  /** Whether the last item of some execution has needed several shards. */
+  private boolean hasSpannedShards;
+
   /** What the last attempt of a blocking command waits for if it found nothing. */
   private @Nullable Wait wait;
 
@@ -95,8 +143,11 @@ public final class Coordinator {
     this.shards = shards;
     this.request = request;
     request.items().forEach(each -> footprint.add(table, each.scope().database(), each.item()));
+    this.members = new Members(request.items());
+    this.startMicros = footprint.hasScript ? shards.timeMicros() : 0;
     mayPredict =
-        footprint.hasScript && shards.placement().featureLevel() >= FeatureLevel.SHARED_ROUNDS;
+        (footprint.hasScript || (footprint.pops && request.isGroup()))
+            && shards.placement().featureLevel() >= FeatureLevel.SHARED_ROUNDS;
     // A blocking command often finds nothing, which needs no locks.
     boolean readsFirst =
         request.kind() == CoordinatedRequest.Kind.BLOCKING
@@ -118,7 +169,7 @@ public final class Coordinator {
         return outcome;
       }
       if (!shards.await(wait.steps(shards.placement()), wait.consumes(), wait.maxMillis())) {
-        return new Outcome.Replied(List.of(Reply.NIL_ARRAY), 0, new BitSet());
+        return Outcome.Replied.of(Reply.NIL_ARRAY);
       }
       CoordinatedRequest.Item item = current.items().getFirst();
       BatchItem retry = new BatchItem.Single(wait.retryArgv(), false, item.item().caller());
@@ -138,12 +189,38 @@ public final class Coordinator {
       } catch (AttemptFailed failed) {
         wait = null;
         Outcome declined = decline(failed);
-        Outcome outcome = declined != null ? declined : prepareRetry(failed.reason);
+        if (declined != null) {
+          return declined;
+        }
+        Outcome outcome = prepareRetry(failed.reason);
         if (outcome != null) {
-          return outcome;
+          return finalOutcome(outcome, failed.reason);
         }
       }
     }
+  }
+
+  private Outcome finalOutcome(Outcome ofLastAttempt, Cause cause) {
+    Outcome outcome =
+        ofLastAttempt instanceof Outcome.Failed && hasSpentItsDeadline()
+            ? SCRIPT_TOO_LONG
+            : ofLastAttempt;
+    boolean exceedsLimit =
+        cause instanceof Cause.Rejected
+            || (outcome instanceof Outcome.Failed failed
+                && failed.failure() == Shards.Failure.TOO_LARGE);
+    return exceedsLimit
+            && !hasSpannedShards
+            && request.kind() == CoordinatedRequest.Kind.REDIRECTED
+            && shards.placement().featureLevel() >= FeatureLevel.EARLY_REDIRECTION
+        ? new Outcome.Declined(new BitSet())
+        : outcome;
+  }
+
+  private boolean hasSpentItsDeadline() {
+    return longScriptMicros > 0
+        && shards.isOverdue()
+        && longScriptMicros > (shards.timeMicros() - startMicros) * 3 / 4;
   }
 
   private Outcome runAttempt() {
@@ -152,7 +229,7 @@ public final class Coordinator {
         && (needsFullMemory
             || footprint.hasScript
             || !shards.keepForWaiting(shards.memoryBytes()))) {
-      try (Attempt probe = new Attempt(shards, request, footprint, mode, false)) {
+      try (Attempt probe = new Attempt(shards, request, footprint, mode, false, null)) {
         probe.useKnownKeys();
         awaitLocks(probe);
       }
@@ -161,8 +238,7 @@ public final class Coordinator {
     boolean yields =
         (request.isGroup() && timesYielded == 0)
             || (footprint.hasDatabases() && timesYielded < MAX_TIMES_YIELDED);
-    try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields)) {
-      attempt.busyShard = busyShard;
+    try (Attempt attempt = new Attempt(shards, request, footprint, mode, yields, busyShard)) {
       if (mode == Attempt.Mode.ORDERED && attempt.waitsInIsolation()) {
         awaitLocks(attempt);
       }
@@ -206,29 +282,58 @@ public final class Coordinator {
     int withLocks = request.isGroup() ? MAX_PREDICTING_EXECUTIONS : MAX_EXECUTIONS;
     for (int i = 0; i < (mode.locks() ? withLocks : MAX_UNLOCKED_ATTEMPTS); i++) {
       request.observer().attemptStarted();
-      try (Execution execution =
-          new Execution(table, shards, request, attempt, hasWaited, randomSeed)) {
-        predicted = mayPredict && mode.locks() && i < MAX_PREDICTING_EXECUTIONS;
-        if (predicted) {
-          execution.predict();
-        }
-        List<Reply> replies = execution.run();
-        if (!attempt.time.isOutdated()) {
-          if (attempt.awaited.isOvertaken()) {
-            break;
-          }
-          wait = execution.waitAfter(replies);
-          return new Outcome.Replied(
-              replies, attempt.steps() + execution.steps(), execution.spanningItems);
-        }
-      } catch (AttemptFailed failed) {
-        if (!(failed.reason instanceof Cause.Mispredicted)) {
-          throw failed;
-        }
+      predicted = mayPredict && mode.locks() && i < MAX_PREDICTING_EXECUTIONS;
+      Outcome replied = executeOnce(attempt);
+      if (members.areAllPostponed()) {
+        break;
+      }
+      if (replied != null) {
+        return replied;
       }
       attempt.restart();
     }
     throw new AttemptFailed(new Cause.Changed(null));
+  }
+
+  /** Returns null if the request must run again under the same locks. */
+  private @Nullable Outcome executeOnce(Attempt attempt) {
+    long beginMicros = footprint.hasScript ? shards.timeMicros() : 0;
+    try (Execution execution =
+        new Execution(table, shards, request, attempt, members, hasWaited, randomSeed)) {
+      try {
+        return outcomeOf(execution, execution.run(predicted));
+      } catch (AttemptFailed failed) {
+        if (failed.reason instanceof Cause.Mispredicted
+            || failed.reason instanceof Cause.MemberLeft) {
+          return null;
+        }
+        predicted &= !execution.hasFinalError;
+        throw failed;
+      } finally {
+        hasSpannedShards |= attempt.spansShards();
+        if (footprint.hasScript
+            && (execution.steps() > LONG_SCRIPT_STEPS || attempt.rounds() > LONG_SCRIPT_ROUNDS)) {
+          longScriptMicros += shards.timeMicros() - beginMicros;
+        }
+      }
+    }
+  }
+
+  private @Nullable Outcome outcomeOf(Execution execution, List<Reply> replies) {
+    if (execution.attempt.time.isOutdated()) {
+      return null;
+    }
+    BitSet overtaking = execution.attempt.awaited.overtakingItems();
+    overtaking.stream().forEach(members::postpone);
+    wait = execution.waitAfter(replies);
+    return !overtaking.isEmpty()
+        ? null
+        : new Outcome.Replied(
+            replies,
+            IntStream.range(0, replies.size()).mapToObj(execution::stepsOf).toList(),
+            execution.spanningItems,
+            members.postponed,
+            members.alone);
   }
 
   /** Returns null if another attempt follows. */
@@ -237,17 +342,17 @@ public final class Coordinator {
 
     switch (cause) {
       case Cause.WatchFailed watch -> {
-        return replied(Reply.NIL_ARRAY);
+        return Outcome.Replied.of(Reply.NIL_ARRAY);
       }
       case Cause.Mispredicted wrong -> stopPredicting();
+      case Cause.MemberLeft left -> throw new IllegalStateException("it ends only an execution");
       case Cause.Rejected rejected when predicted -> stopPredicting();
       case Cause.StepFailed failed when predicted && failed.failure() == Shards.Failure.TOO_LARGE ->
           stopPredicting();
       case Cause.Rejected rejected -> {
         // Without locks, a script may have failed because it read an inconsistent state.
         if (!unlocked || !footprint.hasScript) {
-          boolean isExec = request.items().getFirst().item() instanceof BatchItem.Transaction;
-          return replied(isExec ? RedisErrors.execAbort(rejected.error()) : rejected.error());
+          return Outcome.Replied.of(request.items().getFirst().replyFor(rejected.error()));
         }
         mode = Attempt.Mode.PARALLEL;
       }
@@ -290,7 +395,8 @@ public final class Coordinator {
 
   /**
    * Returns null unless the items must run separately. A group waits for its turn on a hot key, and
-   * for a shard that all of its items need. Any other obstacle may concern only some of them.
+   * for a lock or a shard that all of its items need. Any other obstacle may concern only some of
+   * them.
    */
   private @Nullable Outcome decline(AttemptFailed failed) {
     BitSet delayed = new BitSet();
@@ -304,8 +410,14 @@ public final class Coordinator {
         failed.reason instanceof Cause.CannotWait
             || (failed.reason instanceof Cause.StepFailed step
                 && step.failure() != Shards.Failure.TOO_LARGE);
-    for (int i = 0; mayWait && isDelay && i < request.items().size(); i++) {
-      delayed.set(i, failed.shard == null || needs(request.items().get(i), failed.shard));
+    if (mayWait && isDelay) {
+      Predicate<DatabaseKey> isDelayed = delayedKeys(failed);
+      for (int i = 0; i < request.items().size(); i++) {
+        CoordinatedRequest.Item item = request.items().get(i);
+        Footprint own = new Footprint();
+        own.add(table, item.scope().database(), item.item());
+        delayed.set(i, failed.shard == null || own.keys.stream().anyMatch(isDelayed));
+      }
     }
     boolean waits =
         mayWait
@@ -314,11 +426,31 @@ public final class Coordinator {
     return waits ? null : new Outcome.Declined(delayed);
   }
 
-  private boolean needs(CoordinatedRequest.Item item, ShardId shard) {
-    Footprint own = new Footprint();
-    own.add(table, item.scope().database(), item.item());
+  /** The keys that the failed shard names as locked, or else all of its keys. */
+  private Predicate<DatabaseKey> delayedKeys(AttemptFailed failed) {
+    ShardId shard = failed.shard;
     Placement placement = shards.placement();
-    return own.keys.stream().anyMatch(key -> shard.equals(placement.owner(key.owningSlot())));
+    Predicate<DatabaseKey> isOfShard =
+        key -> shard != null && shard.equals(placement.owner(key.owningSlot()));
+    if (shard == null
+        || !(failed.reason instanceof Cause.CannotWait)
+        || !request.isGroup()
+        || placement.featureLevel() < FeatureLevel.INDEPENDENT_MEMBERS) {
+      return isOfShard;
+    }
+    List<DatabaseKey> keys = footprint.keys.stream().filter(isOfShard).toList();
+    Set<DatabaseKey> locked = new TreeSet<>();
+    try {
+      List<? extends Reply> replies =
+          new StepResults(shards)
+              .ask(shard, keys.stream().<Operation>map(Operation.IsLocked::new).toList());
+      IntStream.range(0, keys.size())
+          .filter(i -> replies.get(i).equals(Reply.ONE))
+          .forEach(i -> locked.add(keys.get(i)));
+    } catch (AttemptFailed unanswered) {
+      return isOfShard;
+    }
+    return locked.isEmpty() ? isOfShard : locked::contains;
   }
 
   /** The mode in which it waits for a lock or a leader without the memory of a running request. */
@@ -329,9 +461,5 @@ public final class Coordinator {
   private void stopPredicting() {
     mayPredict = false;
     predicted = false;
-  }
-
-  private static Outcome replied(Reply reply) {
-    return new Outcome.Replied(List.of(reply), 0, new BitSet());
   }
 }

@@ -5,11 +5,11 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Coverage;
+import io.flotilla.statemachine.commands.keys.ScanCommand;
 import io.flotilla.statemachine.commands.keys.ScanCursor;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.function.Supplier;
 
@@ -62,9 +62,15 @@ final class DatabaseCalls {
     return switch (command.fullName()) {
       case "dbsize" -> Reply.integer(replies.stream().mapToLong(each -> integer(each.get())).sum());
       case "randomkey" -> pick(replies, read(owners, Ascii.bytes("DBSIZE")));
-      default ->
-          Reply.array(replies.stream().flatMap(each -> elements(each.get()).stream()).toList());
+      default -> listed(replies.stream().flatMap(each -> elements(each.get()).stream()).toList());
     };
+  }
+
+  private Reply listed(List<? extends Reply> keys) {
+    if (attempt.predictor != null) {
+      attempt.predictor.expect(database, keys);
+    }
+    return Reply.array(keys);
   }
 
   private List<Supplier<Reply>> read(List<Participant> owners, byte[]... argv) {
@@ -101,9 +107,9 @@ final class DatabaseCalls {
       keys.addAll(elements(page.get(1)));
       long countLeft = integer(page.get(2));
       if (countLeft <= 0 || ranges == MAX_SCANNED_RANGES) {
-        return Reply.array(page.getFirst(), Reply.array(keys));
+        return Reply.array(page.getFirst(), listed(keys));
       }
-      next = withCount(argv, countLeft);
+      next = ScanCommand.withCount(argv, countLeft);
       next[1] = ((Reply.Bulk) page.getFirst()).bytes();
     }
   }
@@ -114,18 +120,9 @@ final class DatabaseCalls {
     long minCount = execution.minScanCount;
     execution.minScanCount =
         Math.min(2 * Math.max(minCount, INITIAL_SCAN_COUNT), MAX_GROWN_SCAN_COUNT);
-    long count = 0;
-    for (int i = 2; i < argv.length; i += 2) {
-      count = arguments.is(i, "COUNT") ? arguments.integer(i + 1) : count;
-    }
-    return count >= minCount || arguments.is(1, "0") ? argv : withCount(argv, minCount);
-  }
-
-  private static byte[][] withCount(byte[][] argv, long count) {
-    byte[][] result = Arrays.copyOf(argv, argv.length + 2);
-    result[argv.length] = Ascii.bytes("COUNT"); // The last COUNT applies.
-    result[argv.length + 1] = Ascii.bytes(Long.toString(count));
-    return result;
+    return ScanCommand.countOf(argv) >= minCount || arguments.is(1, "0")
+        ? argv
+        : ScanCommand.withCount(argv, minCount);
   }
 
   private static int slotOfCursor(byte[][] argv) {

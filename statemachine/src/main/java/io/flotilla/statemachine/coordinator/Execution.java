@@ -22,15 +22,21 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.command.SortPatterns;
+import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import java.util.function.Supplier;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -52,12 +58,20 @@ final class Execution implements AutoCloseable {
   /** The positions of the items that no single shard could have run. */
   final BitSet spanningItems = new BitSet();
 
+  /** Whether it has failed, and not because of a wrong prediction. */
+  boolean hasFinalError;
+
   /** The smallest COUNT of the next SCAN that continues an iteration. */
   long minScanCount;
 
   private final CommandTable table;
   private final Shards shards;
   private final CoordinatedRequest request;
+  private final Members members;
+
+  /** The work that each finished item has done on this node. */
+  private final long[] localSteps;
+
   private final Rewrites rewrites = new Rewrites(this);
   private final ScriptSources sources;
   private @Nullable Workspace workspace;
@@ -67,7 +81,6 @@ final class Execution implements AutoCloseable {
   private boolean inScript;
   private long itemMillis;
   private int position;
-  private long earlierSteps;
   private @Nullable Predictor predictor;
   private Scope scope;
 
@@ -76,20 +89,23 @@ final class Execution implements AutoCloseable {
       Shards shards,
       CoordinatedRequest request,
       Attempt attempt,
+      Members members,
       boolean hasWaited,
       long randomSeed) {
     this.table = table;
     this.shards = shards;
     this.request = request;
     this.attempt = attempt;
+    this.members = members;
+    this.localSteps = new long[request.items().size()];
     this.hasWaited = hasWaited;
     this.seeds = new DeterministicRandom(randomSeed);
     this.sources = new ScriptSources(attempt, this::workspace);
     this.scope = request.items().getFirst().scope();
   }
 
-  /** Makes the calls return predicted replies. Must precede {@link #run}. */
-  void predict() {
+  /** Makes the calls return predicted replies. */
+  private void predict() {
     requestEnvironment();
     for (CoordinatedRequest.Item each : request.items()) {
       ReplyRecorder.commandsOf(each.item()).forEach(sources::prefetch);
@@ -99,18 +115,17 @@ final class Execution implements AutoCloseable {
   }
 
   /** Returns the reply to each item. They are valid only if the attempt commits. */
-  List<Reply> run() {
+  List<Reply> run(boolean predicts) {
+    Iterator<Supplier<Reply>> watched = checkWatchedKeys().iterator();
+    if (predicts) {
+      predict();
+    }
     List<Supplier<Reply>> replies = new ArrayList<>();
     for (CoordinatedRequest.Item each : request.items()) {
       scope = each.scope();
-      attempt.beginItem();
-      List<Supplier<Reply>> ofItem = new ArrayList<>();
-      ReplyRecorder.commandsOf(each.item())
-          .forEach(argv -> ofItem.add(runCommand(each.item(), argv)));
-      replies.add(
-          each.item() instanceof BatchItem.Transaction
-              ? () -> Reply.array(await(ofItem))
-              : ofItem.getFirst());
+      attempt.beginItem(position);
+      Reply known = request.isGroup() ? replyWithoutRunning(each.item(), watched) : null;
+      replies.add(known == null ? runItem(each.item()) : known(known));
       endItem();
     }
     attempt.lockKeysByName();
@@ -120,16 +135,97 @@ final class Execution implements AutoCloseable {
     return results;
   }
 
+  /** Queues a check of each key that a member of a group has watched. */
+  private List<Supplier<Reply>> checkWatchedKeys() {
+    List<Supplier<Reply>> checks = new ArrayList<>(0);
+    for (int i = 0; request.isGroup() && checks.size() < request.watchShards().size(); i++) {
+      for (BatchItem.Watched each : Footprint.watchedBy(request.items().get(i).item())) {
+        checks.add(attempt.checkWatched(each, request.watchShards().get(checks.size())));
+      }
+    }
+    return checks;
+  }
+
+  /** Returns null if the current member of a group runs. Takes the checks of its watched keys. */
+  private @Nullable Reply replyWithoutRunning(BatchItem item, Iterator<Supplier<Reply>> checks) {
+    Set<DatabaseKey> watched = new TreeSet<>();
+    boolean hasChanged = false;
+    for (BatchItem.Watched each : Footprint.watchedBy(item)) {
+      watched.add(new DatabaseKey(each.database(), each.key()));
+      hasChanged |= checks.next().get().equals(Reply.ZERO);
+    }
+    // Only the next group can tell whether an earlier member's write has changed a watched key.
+    if (members.replyWithoutRunning(position) == null
+        && !hasChanged
+        && (isBudgetSpent() || (!watched.isEmpty() && attempt.awaited.hasWritten(watched)))) {
+      members.postpone(position);
+    }
+    Reply known = members.replyWithoutRunning(position);
+    return known == null && hasChanged ? Reply.NIL_ARRAY : known;
+  }
+
+  /** A group does about as much work as one log entry, because it holds its locks meanwhile. */
+  private boolean isBudgetSpent() {
+    long local = 0;
+    long atLeaders = 0;
+    for (int i = 0; i < position; i++) {
+      local += localSteps[i];
+      atLeaders += attempt.stepsOf(i);
+    }
+    long spent = local + Math.max(atLeaders, predictor == null ? 0 : predictor.steps());
+    long budget =
+        hasEnvironment
+            ? Math.min(EntryBudget.DEFAULT_STEPS, workspace().maxSteps() / 2)
+            : EntryBudget.DEFAULT_STEPS;
+    return local + atLeaders > 0 && spent > budget;
+  }
+
+  private Supplier<Reply> runItem(BatchItem item) {
+    shards.count(Shards.Event.EXECUTION);
+    List<Supplier<Reply>> replies = new ArrayList<>();
+    ReplyRecorder.commandsOf(item).forEach(argv -> replies.add(runCommand(item, argv)));
+    return item instanceof BatchItem.Transaction
+        ? () -> Reply.array(await(replies))
+        : replies.getFirst();
+  }
+
+  /**
+   * Returns the failure of the attempt for that of the current item alone. A group goes on without
+   * the item. An item that one shard could run must try that, because the limits differ there.
+   *
+   * @param isLimit whether it has exceeded a limit that it also has outside a group
+   */
+  private AttemptFailed itemFailed(AttemptFailed failure, boolean isLimit) {
+    Reply.Error error = isLimit && failure.reason instanceof Cause.Rejected it ? it.error() : null;
+    boolean isFinal = error != null && (!request.isGroup() || attempt.spansShards());
+    if (isFinal && predictor != null && !shards.isOverdue()) {
+      attempt.runRound(); // The item need not run again if its predictions were right.
+      hasFinalError = true;
+    }
+    if (!request.isGroup()) {
+      return failure;
+    }
+    if (error != null && isFinal && (predictor == null || hasFinalError)) {
+      members.fail(position, request.items().get(position).replyFor(error));
+    } else {
+      members.runAlone(position);
+    }
+    return new AttemptFailed(new Cause.MemberLeft());
+  }
+
   private void endItem() {
-    spanningItems.set(position++, attempt.spansShards());
+    spanningItems.set(position, attempt.spansShards());
     if (itemBegun) {
       if (workspace().hasReadTime()) {
         attempt.time.usedClock(itemMillis);
       }
-      earlierSteps += workspace().steps();
-      workspace().end();
       itemBegun = false;
     }
+    if (workspace != null) {
+      localSteps[position] = workspace.steps();
+      workspace.end();
+    }
+    position++;
   }
 
   static List<Reply> await(List<Supplier<Reply>> replies) {
@@ -147,8 +243,16 @@ final class Execution implements AutoCloseable {
     return request.kind() == CoordinatedRequest.Kind.BLOCKING;
   }
 
+  /** The work of an item so far, here and at the leaders. */
+  long stepsOf(int item) {
+    long local = item == position && workspace != null ? workspace.steps() : localSteps[item];
+    return local + attempt.stepsOf(item);
+  }
+
+  /** All work so far, that of predictions included. */
   long steps() {
-    return earlierSteps + (workspace == null ? 0 : workspace.steps());
+    return IntStream.range(0, localSteps.length).mapToLong(this::stepsOf).sum()
+        + (predictor == null ? 0 : predictor.steps());
   }
 
   private Supplier<Reply> runCommand(BatchItem item, byte[][] argv) {
@@ -181,7 +285,7 @@ final class Execution implements AutoCloseable {
     }
     Reply.Error rejection = rejection(command, argv);
     if (rejection != null) {
-      throw AttemptFailed.rejected(rejection);
+      throw itemFailed(AttemptFailed.rejected(rejection), false);
     }
     return call(scope.database(), command, argv);
   }
@@ -260,14 +364,13 @@ final class Execution implements AutoCloseable {
     Reply.Error rejection = rejection(command, argv);
     if (rejection != null
         && (request.kind() == CoordinatedRequest.Kind.GROUP || allowsUnnamedKeys())) {
-      // This discards the script's writes. The items of a group then run separately.
-      throw AttemptFailed.rejected(rejection);
+      throw itemFailed(AttemptFailed.rejected(rejection), false); // This discards its writes.
     }
     if (rejection != null) {
       return rejection;
     }
-    if (attempt.steps() + steps() > workspace().maxSteps()) {
-      throw AttemptFailed.rejected(Meter.tooMuchWork(workspace().maxSteps()));
+    if (stepsOf(position) > workspace().maxSteps()) {
+      throw itemFailed(AttemptFailed.rejected(Meter.tooMuchWork(workspace().maxSteps())), true);
     }
     inScript = true;
     try {
@@ -277,11 +380,12 @@ final class Execution implements AutoCloseable {
     }
   }
 
-  /** A limit fails the whole request, which has changed nothing so far. */
+  /** A limit fails the whole item, which has changed nothing so far. */
   private Reply checked(Reply reply) {
     if (workspace().exceedsLimit()) {
-      throw attempt.overLimit(
-          reply instanceof Reply.Error error ? error : Meter.replyTooLarge(shards.memoryBytes()));
+      Reply.Error error =
+          reply instanceof Reply.Error it ? it : Meter.replyTooLarge(shards.memoryBytes());
+      throw itemFailed(attempt.overLimit(error), true);
     }
     return reply;
   }

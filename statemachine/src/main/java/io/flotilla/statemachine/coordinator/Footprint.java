@@ -45,6 +45,9 @@ public final class Footprint {
   /** Whether a command is rejected above the memory limit. */
   boolean deniesOom;
 
+  /** Whether a command pops from one of several keys, which takes a round without predictions. */
+  boolean pops;
+
   boolean hasScript;
   boolean hasWritingScript;
   boolean hasScriptInDatabase0;
@@ -97,6 +100,7 @@ public final class Footprint {
     } else if (command.coverage() == Coverage.DATABASE) {
       coveredDatabases.add(new DatabaseKey(database, new byte[0]));
     }
+    pops |= named.size() > 1 && Rewrites.pops(command);
     deniesOom |= command.has(CommandFlag.DENYOOM);
     if (command.runsScript()) {
       hasScript = true;

@@ -60,7 +60,7 @@ final class Gathering {
       UnaryOperator<Workspace.Change> completion) {
     if (values.stream().mapToLong(each -> each.payload() == null ? 0 : each.payload().length).sum()
         > shards.maxCommandBytes()) {
-      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE);
+      throw AttemptFailed.step(Shards.Failure.TOO_LARGE, AttemptMemory.TOO_LARGE);
     }
     long timeMillis = execution.attempt.time.earliestMillis();
     Workspace.Result result =

@@ -2,9 +2,11 @@ package io.flotilla.statemachine.coordinator;
 
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
+import io.flotilla.statemachine.transactions.StepResult;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -20,10 +22,17 @@ final class Participant {
     /** Whether an error reply fails the whole request. */
     final boolean mustSucceed;
 
+    /** The position of the item whose work it is. */
+    final int item;
+
+    /** Whether it is a write that was evaluated before, and so takes no further memory. */
+    boolean isRepetition;
+
     /** Before the round, the predicted reply if there is one. */
     @Nullable Reply reply;
 
-    Queued(Operation operation, boolean mustSucceed) {
+    Queued(Operation operation, boolean mustSucceed, int item) {
+      this.item = item;
       this.operation = operation;
       this.mustSucceed = mustSucceed;
     }
@@ -79,6 +88,9 @@ final class Participant {
   /** The log index of its last LOCK. */
   long lockIndex;
 
+  /** Without locks, a version that the shard had reached before the first round; otherwise -1. */
+  long versionBeforeReads = -1;
+
   Participant(ShardId shard) {
     this.shard = shard;
   }
@@ -91,15 +103,40 @@ final class Participant {
     }
   }
 
+  /** Records that the LOCK at this log index has succeeded. */
+  void locked(StepResult.Locked locked, long index) {
+    assert needsLock : "shard " + shard + " has granted a lock that was not requested";
+    holdsLocks = true;
+    needsLock = false;
+    if ((unlockedDatabases >> Databases.FIRST & 1) != 0) {
+      lockedSlots = locked.servedSlots();
+    }
+    lockedDatabases |= unlockedDatabases;
+    unlockedDatabases = 0;
+    lockIndex = index;
+    unlocked.clear();
+    watched.clear();
+  }
+
+  /** Records that all queued operations have their replies. */
+  void evaluated() {
+    restarts = false;
+    queue.clear();
+    predictedBytes = 0;
+  }
+
   boolean hasWork() {
     return needsLock || !queue.isEmpty();
   }
 
   /** Discards the writes after the first ones. The leader then evaluates those again. */
-  void rewind(int keptWrites) {
+  void rewind(int keptWrites, int item) {
     if (writes.size() > keptWrites) {
       writes.subList(keptWrites, writes.size()).clear();
-      writes.forEach(each -> queue.add(new Queued(each, false)));
+      for (Operation.Call each : writes) {
+        queue.add(new Queued(each, false, item));
+        queue.getLast().isRepetition = true;
+      }
       restarts = true;
     }
   }

@@ -74,6 +74,12 @@ final class Rewrites {
     return wait;
   }
 
+  /** Whether its rewrite must read before it knows what to write. */
+  static boolean pops(Command command) {
+    String name = command.fullName();
+    return command.writes() && (name.contains("pop") || name.matches("b?lmove|smove"));
+  }
+
   /** Returns null if the command has no rewrite. */
   @Nullable Supplier<Reply> rewrite(
       int database, Command command, byte[][] argv, List<DatabaseKey> keys) {

@@ -46,6 +46,11 @@ public final class Routing {
 
   /** Whether an item has no WATCH, and only scripts, messages and commands on named keys. */
   public static boolean mayJoinGroup(CommandTable table, BatchItem item) {
+    return Footprint.watchedBy(item).isEmpty() && usesNamedKeys(table, item);
+  }
+
+  /** Whether an item has only scripts, messages and commands on named keys. */
+  public static boolean usesNamedKeys(CommandTable table, BatchItem item) {
     for (byte[][] argv : ReplyRecorder.commandsOf(item)) {
       Command command = table.find(argv);
       boolean usesKeys =
@@ -57,7 +62,7 @@ public final class Routing {
         return false;
       }
     }
-    return Footprint.watchedBy(item).isEmpty();
+    return true;
   }
 
   /** Whether it is FLUSHALL, or FLUSHDB in database 0. */

@@ -124,6 +124,12 @@ public interface Shards {
    */
   @Nullable KeyCopy copyFromReplica(ShardId shard, long index, DatabaseKey key);
 
+  /** A version that the shard has certainly reached; -1 if none is known. */
+  long knownVersion(ShardId shard);
+
+  /** Records the version at which a shard's leader has answered. */
+  void setKnownVersion(ShardId shard, long version);
+
   /** Runs a task that may compute for long, and waits for it. */
   <T> T compute(Supplier<T> task);
 
@@ -157,6 +163,10 @@ public interface Shards {
   enum Event {
     COMMIT,
     VALIDATED_READ,
+    /** An exchange with shards that the request waits for. */
+    ROUND,
+    /** A command or transaction has started, for the first time or again. */
+    EXECUTION,
     RETRY,
     FAILURE,
     RESOLUTION

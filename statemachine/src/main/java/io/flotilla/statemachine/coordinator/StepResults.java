@@ -4,8 +4,12 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepResult;
+import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.List;
 
 /** Decodes the responses of shards, and turns their refusals into the failure of an attempt. */
 final class StepResults {
@@ -13,6 +17,14 @@ final class StepResults {
 
   StepResults(Shards shards) {
     this.shards = shards;
+  }
+
+  /** Runs operations that wait for no lock on a shard, outside any transaction. */
+  List<? extends Reply> ask(ShardId shard, List<Operation> operations) {
+    TransactionStep.Evaluate step =
+        new TransactionStep.Evaluate(null, 0, true, shards.memoryBytes(), operations);
+    return evaluated(shards.exchange(List.of(new Shards.Request(shard, null, step))).getFirst(), 0)
+        .replies();
   }
 
   StepResult.Evaluated evaluated(Shards.Response response, int position) {
@@ -49,7 +61,7 @@ final class StepResults {
         switch (failure) {
           case UNAVAILABLE, UNKNOWN -> "a shard has no leader";
           case OVERLOADED -> "a shard is busy, or another transaction holds a key";
-          case TOO_LARGE -> Attempt.TOO_LARGE;
+          case TOO_LARGE -> AttemptMemory.TOO_LARGE;
         });
   }
 

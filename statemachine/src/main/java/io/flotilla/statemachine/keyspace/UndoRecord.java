@@ -28,13 +28,13 @@ public final class UndoRecord {
   /** Limits the memory of a record. */
   public interface Limit {
     /**
-     * Whether the record may grow to this size. Otherwise it is dropped.
+     * Called when the record has grown. It may drop the record, or throw to end the item.
      *
      * @param sharedBytes the most that changes to the saved values can add
      */
-    boolean allows(long ownBytes, long sharedBytes);
+    void grown(long ownBytes, long sharedBytes);
 
-    /** Called before a command modifies a large value. It may drop the record. */
+    /** Called before a command modifies a large value. It may do the same. */
     void beforeCopying();
   }
 
@@ -120,15 +120,14 @@ public final class UndoRecord {
     long initialBytes = value == null ? 0 : CopyCosts.initialBytes(value);
     ownBytes += KEY_BYTES + key.length + initialBytes;
     sharedBytes += value == null ? 0 : Math.max(0, CopyCosts.maxBytes(value) - initialBytes);
-    if (!limit.allows(ownBytes, sharedBytes)) {
-      drop();
-    } else if (entry != null) {
+    if (entry != null) {
       state.value = value;
       state.isOriginal = !entry.isPacked();
       state.expiresAtMillis = entry.keyExpiresAtMillis();
       state.version = entry.version();
       state.accessBits = entry.accessBits();
     }
+    limit.grown(ownBytes, sharedBytes);
   }
 
   /** Called after {@link #beforeWrite} if the stored value may then be modified in place. */
@@ -147,9 +146,7 @@ public final class UndoRecord {
   void beforeExpiringFields(HashValue hash, long nowMillis) {
     if (limit != null) {
       ownBytes += Math.min(hash.footprint(), hash.expiredCount(nowMillis) * EXPIRED_FIELD_BYTES);
-      if (!limit.allows(ownBytes, sharedBytes)) {
-        drop();
-      }
+      limit.grown(ownBytes, sharedBytes);
     }
   }
 

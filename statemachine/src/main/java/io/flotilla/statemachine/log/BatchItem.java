@@ -99,6 +99,8 @@ public sealed interface BatchItem {
    *     for no limit
    * @param predecessor for the first command of a run, the number of the command that must have run
    *     before it, from feature level 4 on; otherwise 0
+   * @param exceedsCoordinator whether its script must go on when it can no longer be undone,
+   *     because it has exceeded a coordinator's limits on this shard alone; from feature level 6 on
    */
   record Forwarded(
       long sender,
@@ -109,8 +111,33 @@ public sealed interface BatchItem {
       Scope scope,
       BatchItem item,
       long maxReplyBytes,
-      long predecessor)
+      long predecessor,
+      boolean exceedsCoordinator)
       implements BatchItem {
+    /** Creates an item that no coordinator has declined. */
+    public Forwarded(
+        long sender,
+        long number,
+        long floor,
+        boolean continuesRun,
+        long released,
+        Scope scope,
+        BatchItem item,
+        long maxReplyBytes,
+        long predecessor) {
+      this(
+          sender,
+          number,
+          floor,
+          continuesRun,
+          released,
+          scope,
+          item,
+          maxReplyBytes,
+          predecessor,
+          false);
+    }
+
     /** Creates an item whose sender accepts any reply. */
     public Forwarded(
         long sender,

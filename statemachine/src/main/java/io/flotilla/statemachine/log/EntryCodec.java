@@ -61,7 +61,8 @@ import org.jspecify.annotations.Nullable;
  *            | 0x00 0x00 forwarded item database:u8*      one database per watched key; from feature level 3 on
  *   forwarded := flags:u8 database:u8 sender:varint number:varint number-floor:signed released:varint [max-reply:varint]
  *                [number-predecessor:signed]
- *                flags: 1 continues the run, 2 database 0 is split, and from feature level 4 on: 4 has max-reply, 8 has predecessor
+ *                flags: 1 continues the run, 2 database 0 is split, and from feature level 4 on: 4 has max-reply, 8 has predecessor,
+ *                and from feature level 6 on: 16 exceeds a coordinator
  *   argument := block := length:varint byte*
  * </pre>
  *
@@ -82,6 +83,7 @@ public final class EntryCodec {
   private static final int SPLIT = 2;
   private static final int MAX_REPLY = 4;
   private static final int PREDECESSOR = 8;
+  private static final int EXCEEDS_COORDINATOR = 16;
   private static final int NODE_BYTES = 20;
   private static final int UNCOPIED_BYTES = 64 * 1024;
 
@@ -271,7 +273,8 @@ public final class EntryCodec {
         (forwarded.continuesRun() ? CONTINUES_RUN : 0)
             | (scope.mode() == Scope.Mode.PLAIN_SPLIT ? SPLIT : 0)
             | (forwarded.maxReplyBytes() != 0 ? MAX_REPLY : 0)
-            | (forwarded.predecessor() != 0 ? PREDECESSOR : 0);
+            | (forwarded.predecessor() != 0 ? PREDECESSOR : 0)
+            | (forwarded.exceedsCoordinator() ? EXCEEDS_COORDINATOR : 0);
     sink.varint(FACTS).varint(0).u8(flags).u8(scope.database());
     sink.varint(forwarded.sender()).varint(forwarded.number());
     sink.signed(forwarded.number() - forwarded.floor()).varint(forwarded.released());
@@ -298,7 +301,7 @@ public final class EntryCodec {
 
   private static BatchItem decodeForwarded(ByteSource source, Permissions previousCaller) {
     int flags = source.u8();
-    if ((flags & ~(CONTINUES_RUN | SPLIT | MAX_REPLY | PREDECESSOR)) != 0) {
+    if ((flags & ~(CONTINUES_RUN | SPLIT | MAX_REPLY | PREDECESSOR | EXCEEDS_COORDINATOR)) != 0) {
       throw new CorruptException("forwarded item has unknown flags " + flags);
     }
     Scope scope = Scope.plain(database(source), (flags & SPLIT) != 0);
@@ -318,7 +321,8 @@ public final class EntryCodec {
         scope,
         item,
         maxReplyBytes,
-        predecessor);
+        predecessor,
+        (flags & EXCEEDS_COORDINATOR) != 0);
   }
 
   /**

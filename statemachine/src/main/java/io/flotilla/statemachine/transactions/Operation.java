@@ -52,4 +52,13 @@ public sealed interface Operation {
    * predictions.
    */
   record Peek(DatabaseKey key, int maxBytes) implements Operation {}
+
+  /**
+   * Returns 1 if a locked key is unchanged since WATCH issued this token, and otherwise 0. It
+   * ignores the attempt's writes.
+   */
+  record Watch(DatabaseKey key, long token) implements Operation {}
+
+  /** Returns 1 if a transaction has locked the key, and otherwise 0. It never waits. */
+  record IsLocked(DatabaseKey key) implements Operation {}
 }

@@ -76,6 +76,8 @@ public final class StepCodec {
   private static final int SOURCE = 3;
   private static final int ENVIRONMENT = 4;
   private static final int PEEK = 5;
+  private static final int WATCH = 6;
+  private static final int IS_LOCKED = 7;
 
   private StepCodec() {}
 
@@ -245,6 +247,11 @@ public final class StepCodec {
         write(peek.key(), sink.u8(PEEK));
         sink.varint(peek.maxBytes());
       }
+      case Operation.Watch watch -> {
+        write(watch.key(), sink.u8(WATCH));
+        sink.signed(watch.token());
+      }
+      case Operation.IsLocked query -> write(query.key(), sink.u8(IS_LOCKED));
       case Operation.Source script ->
           sink.u8(SOURCE).block(Ascii.bytes(script.sha1())).u8(script.wantsText() ? 1 : 0);
       case Operation.Environment known ->
@@ -259,6 +266,8 @@ public final class StepCodec {
       case VERSION -> new Operation.Version(key(source));
       case STREAM_POSITION -> new Operation.StreamPosition(key(source));
       case PEEK -> new Operation.Peek(key(source), (int) source.varint());
+      case WATCH -> new Operation.Watch(key(source), source.signed());
+      case IS_LOCKED -> new Operation.IsLocked(key(source));
       case SOURCE -> new Operation.Source(Ascii.text(source.block()), source.u8() != 0);
       case ENVIRONMENT -> new Operation.Environment(source.varint(), source.varint());
       default -> throw new CorruptException("transaction step has unknown operation " + kind);

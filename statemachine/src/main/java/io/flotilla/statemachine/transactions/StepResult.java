@@ -3,6 +3,8 @@ package io.flotilla.statemachine.transactions;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.SortedMap;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The result of a LOCK, DECIDE or EVALUATE step, which travels as a reply. */
@@ -60,16 +62,49 @@ public sealed interface StepResult {
    * The replies to the operations, with the time that they saw and the work that they took.
    *
    * @param usedClock whether a call depended on that time, other than through expirations
+   * @param version the shard's version; -1 from a leader of version 0.3.0
+   * @param lastChange a version after which no key of an {@link Operation.Version} has changed
+   * @param costlySteps the steps of the operations that took many, by their positions
    */
-  record Evaluated(long timeMillis, long steps, List<? extends Reply> replies, boolean usedClock)
+  record Evaluated(
+      long timeMillis,
+      long steps,
+      List<? extends Reply> replies,
+      boolean usedClock,
+      long version,
+      long lastChange,
+      SortedMap<Integer, Long> costlySteps)
       implements StepResult {
     @Override
     public Reply toReply() {
-      return Reply.array(
-          Reply.integer(timeMillis),
-          Reply.integer(steps),
-          Reply.array(replies),
-          Reply.yesNo(usedClock));
+      List<Reply> fields = new ArrayList<>(6 + 2 * costlySteps.size());
+      fields.add(Reply.integer(timeMillis));
+      fields.add(Reply.integer(steps));
+      fields.add(Reply.array(replies));
+      fields.add(Reply.yesNo(usedClock));
+      fields.add(Reply.integer(version));
+      fields.add(Reply.integer(lastChange));
+      costlySteps.forEach((position, count) -> {
+        fields.add(Reply.integer(position));
+        fields.add(Reply.integer(count));
+      });
+      return Reply.array(fields);
+    }
+
+    private static Evaluated of(List<? extends Reply> fields, Reply.Array replies) {
+      boolean hasVersions = fields.size() > 4;
+      SortedMap<Integer, Long> costlySteps = new TreeMap<>();
+      for (int i = 6; i < fields.size(); i += 2) {
+        costlySteps.put((int) integer(fields.get(i)), integer(fields.get(i + 1)));
+      }
+      return new Evaluated(
+          integer(fields.get(0)),
+          integer(fields.get(1)),
+          replies.elements(),
+          fields.size() > 3 && Reply.ONE.equals(fields.get(3)),
+          hasVersions ? integer(fields.get(4)) : -1,
+          hasVersions ? integer(fields.get(5)) : Long.MAX_VALUE,
+          costlySteps);
     }
   }
 
@@ -92,16 +127,17 @@ public sealed interface StepResult {
       return new OverLimit(error);
     }
     List<? extends Reply> fields = ((Reply.Array) reply).elements();
-    long timeMillis = ((Reply.Int) fields.get(0)).value();
-    long second = ((Reply.Int) fields.get(1)).value();
-    Reply optional = fields.size() > 3 ? fields.get(3) : null;
     return fields.get(2) instanceof Reply.Array replies
-        ? new Evaluated(timeMillis, second, replies.elements(), Reply.ONE.equals(optional))
+        ? Evaluated.of(fields, replies)
         : new Locked(
-            timeMillis,
-            second != 0,
-            (int) ((Reply.Int) fields.get(2)).value(),
-            optional == null ? null : KeyTimes.of(optional),
-            fields.stream().skip(4).map(each -> (int) ((Reply.Int) each).value()).toList());
+            integer(fields.get(0)),
+            integer(fields.get(1)) != 0,
+            (int) integer(fields.get(2)),
+            fields.size() > 3 ? KeyTimes.of(fields.get(3)) : null,
+            fields.stream().skip(4).map(each -> (int) integer(each)).toList());
+  }
+
+  private static long integer(Reply reply) {
+    return ((Reply.Int) reply).value();
   }
 }

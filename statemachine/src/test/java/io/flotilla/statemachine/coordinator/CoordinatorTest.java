@@ -368,7 +368,8 @@ final class CoordinatorTest extends ClusterScenarios {
     SimulatedClient client = cluster.start("RENAME a b");
     cluster.deliverAll();
     assertThat(client.outcome)
-        .isEqualTo(new Coordinator.Outcome.Failed(Shards.Failure.TOO_LARGE, Attempt.TOO_LARGE));
+        .isEqualTo(
+            new Coordinator.Outcome.Failed(Shards.Failure.TOO_LARGE, AttemptMemory.TOO_LARGE));
     assertThat(exec("LMOVE a b LEFT LEFT", "LLEN a", "LLEN b")).endsWith(" 1999 1");
   }
 

@@ -111,13 +111,36 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     assertThat(dump(shard)).isEqualTo(dump(reference));
   }
 
+  /** The limit ends the item at a different point of some command each time. */
+  @ParameterizedTest
+  @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "BITMAP")
+  void itemThatOutgrowsItsUndoRecordLeavesNoTrace(Kind kind) {
+    shard.run(kind.build);
+    byte[] before = dump(shard);
+    long bytes = shard.leader.bytes();
+    for (int i = 0; i < TestScale.of(60); i++) {
+      shard.budget = new EntryBudget(1 << 30, 1 << 30, 20_000 + random.nextInt(200_000), 1 << 30);
+      undo(
+          commands(kind, random.nextBoolean() ? "RENAME b {b}3" : "DEL b").stream()
+              .filter(line -> !line.startsWith("GET ")) // Its reply would exceed the limit.
+              .toList());
+      assertThat(shard.leader.bytes()).isEqualTo(bytes);
+    }
+    shard.budget = EntryBudget.UNLIMITED;
+    assertThat(dump(shard)).isEqualTo(before);
+    assertThat(shown(shard.read("DBSIZE"))).isEqualTo("1");
+    shard.rebuildFollower();
+    shard.beginCheck();
+    shard.endCheck();
+  }
+
   @Test
   void expiredFieldsCountAgainstTheMemoryForUndoing() {
     shard.run(Kind.HASH.build);
     shard.nowMillis += 2_000_000;
     shard.budget = new EntryBudget(1 << 30, 1 << 30, 500_000, 1 << 30);
 
-    assertThat(shown(shard.run(0, transaction("HSET b f 1", OTHER_SHARD))))
+    assertThat(shown(shard.runAfterCoordinator(transaction("HSET b f 1", OTHER_SHARD))))
         .contains("Pass that key in KEYS");
   }
 
@@ -139,7 +162,7 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
     String rewrite = "EVAL \"for i = 0, 5999 do redis.call('LSET', '{b}2', i, i) end\" 1 b";
 
-    assertThat(shown(shard.run(0, transaction("RENAME b {b}2", rewrite, OTHER_SHARD))))
+    assertThat(shown(shard.runAfterCoordinator(transaction("RENAME b {b}2", rewrite, OTHER_SHARD))))
         .contains("Pass that key in KEYS");
   }
 
@@ -149,7 +172,10 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
 
     undo(List.of("DEL b"));
-    assertThat(shown(shard.run(0, transaction("DEL b", "SETBIT {b}2 288000000 1", OTHER_SHARD))))
+    assertThat(
+            shown(
+                shard.runAfterCoordinator(
+                    transaction("DEL b", "SETBIT {b}2 288000000 1", OTHER_SHARD))))
         .contains("Pass that key in KEYS");
   }
 

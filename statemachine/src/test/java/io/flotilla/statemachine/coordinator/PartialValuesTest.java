@@ -125,6 +125,6 @@ final class PartialValuesTest extends ClusterScenarios {
     Coordinator.Outcome.Replied replied =
         (Coordinator.Outcome.Replied) requireNonNull(client.outcome);
     assertThat(shown(replied.replies().getFirst())).isEqualTo("m3 m2 m1");
-    return replied.steps();
+    return replied.steps().getFirst();
   }
 }

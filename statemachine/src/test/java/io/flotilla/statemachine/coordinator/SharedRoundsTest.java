@@ -51,6 +51,22 @@ final class SharedRoundsTest extends ClusterScenarios {
   }
 
   @Test
+  void listedKeysAreCopiedInBatches() {
+    run("EVAL \"for i = 1, 3000 do redis.call('SET', 'cache:' .. i, i) end\" 0");
+    cluster.replicas =
+        (shard, key) -> {
+          throw new AssertionError("a listed key was copied alone");
+        };
+    cluster.sent.clear();
+    assertThat(
+            run(
+                "EVAL \"local n = 0 for _, key in ipairs(redis.call('KEYS', 'cache:*')) do"
+                    + " n = n + redis.call('DEL', key) end return n\" 0"))
+        .isEqualTo("3000");
+    assertThat(cluster.sent).hasSizeLessThan(60);
+  }
+
+  @Test
   void aReplicaThatIsAlwaysWrongChangesNoResult() {
     run("SETRANGE large 20000 x");
     cluster.replicas =
@@ -99,13 +115,6 @@ final class SharedRoundsTest extends ClusterScenarios {
   }
 
   @Test
-  void aGroupWithAnItemAboveALimitHasNoEffect() {
-    assertThat(runGroup(single("MSET a 1 b 1"), single("EVAL \"return string.rep('x', 2e6)\" 1 a")))
-        .isInstanceOf(Coordinator.Outcome.Declined.class);
-    assertThat(run("EXISTS a b")).isEqualTo("0");
-  }
-
-  @Test
   void aReadOfAKeyThatChangesAllTheTimeTakesNoLock() {
     SimulatedClient reader = cluster.start("MGET a b c");
     while (!reader.ended) {
@@ -117,12 +126,33 @@ final class SharedRoundsTest extends ClusterScenarios {
   }
 
   @Test
-  void aGroupAddsForABlockedClientButTakesNothingFromIt() {
-    cluster.ownerOf("b").run("BLPOP b 0");
-    assertThat(runGroup(transaction("RPUSH b x", "INCR a"), single("LPOP b")))
-        .isInstanceOf(Coordinator.Outcome.Declined.class);
-    assertThat(repliesOfGroup(transaction("RPUSH b x", "INCR a"), single("RPUSH b y"))).hasSize(2);
-    assertThat(run("LRANGE b 0 -1")).isEqualTo("y");
+  void aReadOfKeysThatHaveNotJustChangedTakesOneRound() {
+    run("MSET a 1 b 1 c 1");
+    assertThat(evaluationsOf("MGET a b c")).isEqualTo(6);
+    cluster.ownerOf("b").run("SET {b}other 1");
+    assertThat(evaluationsOf("MGET a b c")).isEqualTo(3);
+    for (String write : List.of("INCR b", "DEL b", "FLUSHDB")) {
+      cluster.ownerOf("b").run(write);
+      assertThat(evaluationsOf("MGET a b c")).as(write).isEqualTo(6);
+      assertThat(evaluationsOf("MGET a b c")).isEqualTo(3);
+    }
+  }
+
+  private int evaluationsOf(String line) {
+    cluster.sent.clear();
+    run(line);
+    return cluster.sent.size();
+  }
+
+  @Test
+  void aReadInOneRoundSeesNoWriteWithoutAnEarlierOne() {
+    run("MGET a b");
+    SimulatedClient reader = cluster.start("MGET a b");
+    cluster.deliverUnless(message -> message.request.shard().equals(cluster.ownerOf("b").id));
+    cluster.ownerOf("a").run("SET a first");
+    cluster.ownerOf("b").run("SET b second");
+    run("EXISTS {b}other {a}other"); // Delivers the reader's messages first.
+    assertThat(shown(reader.reply())).isEqualTo("first second");
   }
 
   @Test
@@ -133,11 +163,12 @@ final class SharedRoundsTest extends ClusterScenarios {
   }
 
   @Test
-  void aGroupWaitsWholeForAShardOnlyIfAllItemsNeedIt() {
+  void aGroupWaitsWholeForALockOnlyIfAllItemsNeedIt() {
     SimulatedClient holder = hold("SET c 1");
     cluster.advance(TransactionStep.Lock.LONG_HELD_MILLIS);
     SimulatedClient some =
-        cluster.start(CoordinatedRequest.Kind.GROUP, List.of(), single("DEL c d"), single("DEL d"));
+        cluster.start(
+            CoordinatedRequest.Kind.GROUP, List.of(), single("DEL c d"), single("DEL {c}own d"));
     SimulatedClient all =
         cluster.start(
             CoordinatedRequest.Kind.GROUP, List.of(), single("DEL c a"), single("DEL c b"));

@@ -190,6 +190,16 @@ final class SimulatedClient implements Shards {
   }
 
   @Override
+  public long knownVersion(ShardId shard) {
+    return cluster.knownVersions.getOrDefault(shard, -1L);
+  }
+
+  @Override
+  public void setKnownVersion(ShardId shard, long version) {
+    cluster.knownVersions.put(shard, version);
+  }
+
+  @Override
   public <T> T compute(Supplier<T> task) {
     return task.get();
   }

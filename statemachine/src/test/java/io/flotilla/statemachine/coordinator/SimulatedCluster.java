@@ -30,7 +30,9 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;
@@ -85,6 +87,8 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   final List<Message> inFlight = new ArrayList<>();
   final List<SimulatedClient> clients = new ArrayList<>();
   final Deque<Workspace> workspaces = new ArrayDeque<>();
+
+  final Map<ShardId, Long> knownVersions = new TreeMap<>();
 
   /** The shards that resolvers take as removed. */
   final Set<ShardId> removed = new TreeSet<>();
@@ -209,8 +213,18 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
     }
     Footprint footprint = new Footprint();
     footprint.add(SimulatedShard.TABLE, 0, item);
-    Reply reply =
-        owners[footprint.keys.isEmpty() ? 0 : footprint.keys.getFirst().owningSlot()].run(0, item);
+    SimulatedShard shard =
+        owners[footprint.keys.isEmpty() ? 0 : footprint.keys.getFirst().owningSlot()];
+    Reply reply = shard.run(0, item);
+    if (reply != Reply.NoReply.NEEDS_COORDINATOR) {
+      return reply;
+    }
+    SimulatedClient client = start(CoordinatedRequest.Kind.REDIRECTED, List.of(), item);
+    deliverAll();
+    reply =
+        client.outcome instanceof Coordinator.Outcome.Declined
+            ? shard.runAfterCoordinator(item)
+            : client.reply();
     return reply == Reply.NoReply.NEEDS_COORDINATOR ? run(item) : reply;
   }
 

@@ -167,6 +167,14 @@ public final class SimulatedShard {
     return batch(List.of(numbered(database, item)))[0];
   }
 
+  /** The same for an item that its coordinator has declined. */
+  Reply runAfterCoordinator(BatchItem item) {
+    Scope scope = Scope.plain(0, isSplit);
+    return batch(
+        List.of(new BatchItem.Forwarded(sender, ++number, 1, false, 0, scope, item, 0, 0, true)))[
+        0];
+  }
+
   Reply run(String line) {
     return run(0, new BatchItem.Single(Notation.arguments(line)));
   }

@@ -3,9 +3,11 @@ package io.flotilla.statemachine.coordinator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.TransactionStep;
 import io.flotilla.statemachine.transcripts.Notation;
 import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
@@ -106,12 +108,52 @@ final class UndeclaredKeysTest extends ClusterScenarios {
   }
 
   @Test
-  void beyondTheMemoryForUndoingOnlyAnotherShardIsAnError() {
+  void scriptThatIsTooLargeToUndoRunsAtTheCoordinator() {
+    route("EVAL \"for i = 1, 50000 do redis.call('ZADD', 'b', i, i) end\" 1 b");
+    cluster.ownerOf("b").budget = new EntryBudget(1 << 30, 1 << 30, 1 << 20, 1 << 30);
+    assertThat(
+            route(
+                "EVAL \"local due = redis.call('ZRANGE', 'b', 0, 999) redis.call('ZREM', 'b', unpack(due))"
+                    + " return redis.call('RPUSH', 'a', unpack(due))\" 1 b"))
+        .isEqualTo("1000");
+    assertThat(route("ZCARD b")).isEqualTo("49000");
+  }
+
+  @Test
+  void scriptThatIsTooLargeForTheCoordinatorRunsOnItsShardUnlessItHasUsedAnother() {
     cluster.ownerOf("b").budget = new EntryBudget(1 << 30, 1 << 30, 100_000, 1 << 30);
-    String script =
-        "EVAL \"for i = 1, 1000 do redis.call('SET', '{b}' .. i, i) end return redis.pcall('EXISTS', ARGV[1]) == 1\" 1 b ";
-    assertThat(route(script + "{b}1000")).isEqualTo("1");
-    assertThat(route(script + "a")).contains("Pass that key in KEYS");
+    cluster.maxCommandBytes = 10_000;
+    String writes = "for i = 1, 1000 do redis.call('INCR', '{b}' .. i) end";
+    assertThat(route("EVAL \"" + writes + " return redis.call('GET', '{b}1')\" 1 b"))
+        .isEqualTo("1");
+
+    SimulatedClient client =
+        cluster.start(
+            CoordinatedRequest.Kind.REDIRECTED,
+            List.of(),
+            single("EVAL \"redis.call('GET', 'a') " + writes + "\" 1 b"));
+    cluster.deliverAll();
+    assertThat(client.outcome).isInstanceOf(Coordinator.Outcome.Failed.class);
+    assertThat(route("GET {b}1")).isEqualTo("1");
+  }
+
+  @Test
+  void scriptInANumberedDatabaseOutgrowsItsUndoRecord() {
+    String script = "EVAL \"for i = 1, 1000 do redis.call('SET', i, i) end return 1\" 0";
+    SimulatedShard owner = cluster.shard(cluster.owner(Databases.anchorSlot(1)));
+    owner.budget = new EntryBudget(1 << 30, 1 << 30, 100_000, 1 << 30);
+    assertThat(owner.run(1, single(script))).isEqualTo(Reply.ONE);
+  }
+
+  @Test
+  void costlyWriteDoesNotEndThePredictions() {
+    route("EVAL \"for i = 1, 10000 do redis.call('ZADD', 'b', i, i) end\" 1 b");
+    assertThat(
+            route(
+                "EVAL \"redis.call('ZREMRANGEBYRANK', 'b', 0, 5000) for i = 1, 50 do"
+                    + " redis.call('DEL', 'job:' .. redis.call('ZPOPMIN', 'b')[1]) end return 1\" 1 b"))
+        .isEqualTo("1");
+    assertThat(cluster.sent).filteredOn(TransactionStep.Kind::isLogged).hasSizeLessThan(10);
   }
 
   /** Keys expire, a digest walks them, and the follower starts from snapshots meanwhile. */

@@ -128,6 +128,20 @@ final class UnnamedKeysTest extends ClusterScenarios {
   }
 
   @Test
+  void aListingInATransactionWaitsForTheLocksOfItsDatabase() {
+    SimulatedShard owner = cluster.shard(cluster.owner(Databases.anchorSlot(1)));
+    SimulatedClient holder =
+        cluster.start(
+            CoordinatedRequest.Kind.ORDINARY,
+            List.of(),
+            transaction("MSET a 1 b 1 c 1", "SELECT 1", "SET job 1"));
+    deliverUntilDecision(holder);
+    assertThat(owner.run(1, transaction("KEYS *"))).isEqualTo(Reply.DEFERRED);
+    cluster.deliverAll();
+    assertThat(shown(owner.run(1, transaction("KEYS *")))).isEqualTo("job");
+  }
+
+  @Test
   void listingsOmitKeysThatHaveExpiredAtTheTransactionsTime() {
     exec("SET a 1 PX 50", "SET b 1");
     cluster.ownerOf("c").nowMillis += 100;
