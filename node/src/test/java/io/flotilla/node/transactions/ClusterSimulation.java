@@ -66,6 +66,9 @@ final class ClusterSimulation implements AutoCloseable {
   /** The memory that each node has for data. */
   long maxDataBytes = 1L << 30;
 
+  /** Whether requests follow the rules of several shards, as they can on one for a rehearsal. */
+  boolean isSplit = true;
+
   private final Map<List<SimulatedNode>, SimulatedConnection> connections = new HashMap<>();
   private int clients;
   private int settingsVersion;

@@ -42,6 +42,7 @@ final class SimulatedClient implements ConnectionListener {
   private final ForwardingStrand strand;
   private final Queue<Routed> unread = new ArrayDeque<>();
   private final Map<String, Long> watchedVersions = new HashMap<>();
+  private boolean hasLeft;
 
   SimulatedClient(ClusterSimulation cluster, SimulatedNode node, int id) {
     this.cluster = cluster;
@@ -71,6 +72,12 @@ final class SimulatedClient implements ConnectionListener {
       loop.schedule(strand::withdrawBlocking, BLOCKING_NANOS);
     }
     return invocation;
+  }
+
+  /** Closes the connection while its last request blocks. */
+  void leave() {
+    hasLeft = true;
+    loop.execute(strand::withdrawBlocking);
   }
 
   /** Returns a sender of reads that go straight to a replica, as at the cluster port. */
@@ -152,7 +159,7 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public Call call() {
-      return new Call(item, Scope.plain(program.database(), true), true, false, false, null);
+      return new Call(item, Scope.plain(program.database(), cluster.isSplit), true, false, false, null);
     }
 
     @Override
@@ -162,7 +169,7 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public boolean needsCoordinator() {
-      return !program.is("WATCH")
+      return cluster.isSplit && !program.is("WATCH")
           && Routing.needsCoordinator(
               SimulatedNode.TABLE, new ViewPlacement(cluster.view), program.database(), item);
     }
@@ -193,7 +200,7 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public boolean hasClientLeft() {
-      return false;
+      return hasLeft;
     }
 
     @Override
