@@ -1,6 +1,7 @@
-// The Node.js loads of `bin/bench applications`: loads.js <jobs | limits>. ApplicationProcess describes the input and output.
+// The Node.js loads of `bin/bench applications`: loads.js <jobs | bull | limits>. ApplicationProcess describes the input and output.
 const { createInterface } = require('node:readline');
 const { setTimeout: delay } = require('node:timers/promises');
+const Bull = require('bull');
 const { Queue, Worker } = require('bullmq');
 const Redis = require('ioredis');
 const { RateLimiterRedis } = require('rate-limiter-flexible');
@@ -35,23 +36,33 @@ class Round {
   }
 }
 
+function jobLoad(worker, add) {
+  let round;
+  let waiting = 0;
+  worker.on('completed', () => round.operations++);
+  worker.on('failed', (job, error) => round.fail(error));
+  worker.on('error', (error) => round.fail(error));
+  for (const event of ['completed', 'failed']) worker.on(event, () => waiting--);
+  const produce = () => (waiting < MAX_WAITING_JOBS ? add({ waiting }).then(() => waiting++) : delay(5));
+  return (next) => {
+    round = next;
+    // After an error, the number of waiting jobs is unknown.
+    return round.repeat(PRODUCERS, produce, () => waiting <= 0 || round.errors > 0);
+  };
+}
+
 // Each returns a function that runs one round. Connections stay open, because a new one sends the source of every script again.
 const loads = {
   jobs(connection) {
     const queue = new Queue('jobs', { connection });
     const worker = new Worker('jobs', async (job) => job.data, { connection, concurrency: CONCURRENT_JOBS });
-    let round;
-    let waiting = 0;
-    worker.on('completed', () => round.operations++);
-    worker.on('failed', (job, error) => round.fail(error));
-    worker.on('error', (error) => round.fail(error));
-    for (const event of ['completed', 'failed']) worker.on(event, () => waiting--);
-    const produce = () => (waiting < MAX_WAITING_JOBS ? queue.add('job', { waiting }).then(() => waiting++) : delay(5));
-    return (next) => {
-      round = next;
-      // After an error, the number of waiting jobs is unknown.
-      return round.repeat(PRODUCERS, produce, () => waiting <= 0 || round.errors > 0);
-    };
+    return jobLoad(worker, (data) => queue.add('job', data));
+  },
+
+  bull(connection) {
+    const queue = new Bull('classic', { redis: connection });
+    queue.process(CONCURRENT_JOBS, async (job) => job.data);
+    return jobLoad(queue, (data) => queue.add(data));
   },
 
   limits(connection) {

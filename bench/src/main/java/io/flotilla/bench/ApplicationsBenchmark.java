@@ -22,18 +22,26 @@ import tools.jackson.databind.node.ObjectNode;
 /** Measures unmodified libraries with their default options on Redis, one shard and three. */
 @Command(
     name = "applications",
-    description = "Measure BullMQ, rate-limiter-flexible and Spring Session. Requires npm.")
+    description =
+        "Measure BullMQ, Bull, Sidekiq, rate-limiter-flexible and Spring Session. Requires npm and Ruby.")
 final class ApplicationsBenchmark implements Callable<Integer> {
   private static final Duration INSTALL_TIMEOUT = Duration.ofMinutes(10);
   private static final String NODE_LOADS = "target/applications/loads.js";
   private static final String JAVA =
       Path.of(System.getProperty("java.home"), "bin", "java").toString();
 
-  private record Application(String name, List<String> command) {}
+  private record Application(String name, List<String> command) {
+    @Override
+    public String toString() {
+      return name;
+    }
+  }
 
   private static final List<Application> APPLICATIONS =
       List.of(
           new Application("BullMQ", List.of("node", NODE_LOADS, "jobs")),
+          new Application("Bull", List.of("node", NODE_LOADS, "bull")),
+          new Application("Sidekiq", List.of("ruby", "bench/applications/sidekiq_load.rb")),
           new Application("rate-limiter-flexible", List.of("node", NODE_LOADS, "limits")),
           new Application(
               "Spring Session",
@@ -45,6 +53,7 @@ final class ApplicationsBenchmark implements Callable<Integer> {
                   "bench/applications/SessionLoad.java")));
 
   @Mixin private Options options = new Options();
+  @Mixin private LoadFilter only = new LoadFilter();
 
   @Override
   public Integer call() throws IOException {
@@ -60,7 +69,7 @@ final class ApplicationsBenchmark implements Callable<Integer> {
         FlotillaTarget three = FlotillaTarget.startPlain(workspace, 3)) {
       one.awaitHealthy();
       three.awaitHealthy();
-      for (Application each : APPLICATIONS) {
+      for (Application each : only.apply(APPLICATIONS)) {
         Series ofRedis = new Series(redis);
         Series ofOne = new Series(one);
         List<Series> all = List.of(ofRedis, ofOne, new Series(three));
