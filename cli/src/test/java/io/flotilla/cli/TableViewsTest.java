@@ -65,6 +65,19 @@ final class TableViewsTest {
   }
 
   @Test
+  void statusShowsTheRequestsAcrossShards() {
+    ClusterStatus.Builder status = Examples.status().toBuilder();
+    assertThat(VIEWS.status(status.build())).doesNotContain("Across shards");
+
+    status.getCrossShardBuilder().setCommands(25).setAllCommands(200);
+    status.getCrossShardBuilder().addRequestsBuilder().setName("brpop");
+    status.getCrossShardBuilder().addRequestsBuilder().setName("multi");
+    status.getCrossShardBuilder().addKeyPrefixesBuilder().setName("queue:");
+    assertThat(VIEWS.status(status.build()))
+        .contains("Across shards: 12.5% of commands, mostly in BRPOP, MULTI; key prefixes queue:.");
+  }
+
+  @Test
   void unknownFiguresAreNotShownAsZero() {
     ClusterStatus.Builder status = Examples.status().toBuilder();
     status.getNodesBuilder(0).clearHeapMaxBytes().clearHeapUsedBytes().clearDiskFreeBytes();

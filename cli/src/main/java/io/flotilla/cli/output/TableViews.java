@@ -3,9 +3,11 @@ package io.flotilla.cli.output;
 import io.flotilla.cli.client.DurationText;
 import io.flotilla.cli.client.Terminal;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.CrossShardLoad;
 import io.flotilla.proto.admin.GetConfigResponse;
 import io.flotilla.proto.admin.GroupStatus;
 import io.flotilla.proto.admin.ListSlotsResponse;
+import io.flotilla.proto.admin.NameCount;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.PoolUse;
@@ -94,6 +96,9 @@ public final class TableViews {
     for (String warning : status.getWarningsList()) {
       text.append("Warning: ").append(TerminalText.line(warning)).append('\n');
     }
+    if (status.hasCrossShard()) {
+      text.append(crossShard(status.getCrossShard()));
+    }
     if (status.hasMigration()) {
       text.append(MigrationText.of(status.getMigration()));
     }
@@ -111,6 +116,21 @@ public final class TableViews {
       text.append('\n').append(pools(waiting));
     }
     return text.toString();
+  }
+
+  private static String crossShard(CrossShardLoad load) {
+    return String.format(
+        Locale.ROOT,
+        "Across shards: %.1f%% of commands, mostly in %s%s.%n",
+        100.0 * load.getCommands() / load.getAllCommands(),
+        names(load.getRequestsList()).toUpperCase(Locale.ROOT),
+        load.getKeyPrefixesCount() == 0
+            ? ""
+            : "; key prefixes " + names(load.getKeyPrefixesList()));
+  }
+
+  private static String names(List<NameCount> counts) {
+    return TerminalText.line(String.join(", ", counts.stream().map(NameCount::getName).toList()));
   }
 
   private String pools(List<NodeStatus> nodes) {

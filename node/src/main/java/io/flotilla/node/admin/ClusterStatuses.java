@@ -6,7 +6,9 @@ import io.flotilla.node.metadata.ClusterViewBuilder;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.DisplayNames;
 import io.flotilla.node.rpc.NodeRpcClient;
+import io.flotilla.node.transactions.CrossShardStats;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.CrossShardLoad;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.admin.GroupStatus;
 import io.flotilla.proto.admin.Health;
@@ -176,6 +178,11 @@ final class ClusterStatuses {
             : Health.HEALTH_DOWN;
     List<Problem> problems = Stream.concat(down.stream(), degraded.stream()).toList();
     ClusterStatus.Builder status = ClusterStatus.newBuilder();
+    CrossShardLoad crossShard =
+        CrossShardStats.sum(nodes.stream().map(NodeStatus::getCrossShard).toList());
+    if (crossShard.getCommands() > 0) {
+      status.setCrossShard(crossShard);
+    }
     if (state.hasLiveMigration()) {
       status.setMigration(LiveMigrations.status(state.getLiveMigration()));
     }

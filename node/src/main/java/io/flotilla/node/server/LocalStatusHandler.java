@@ -12,6 +12,7 @@ import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.Identity;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
@@ -135,6 +136,10 @@ final class LocalStatusHandler implements StatusHandler {
     }
     if (self.hasSentinel()) {
       node.setSentinel(endpoint(self.getSentinel()));
+    }
+    NodeCoordinator coordinator = state.coordinator();
+    if (coordinator != null) {
+      node.setCrossShard(coordinator.stats().load());
     }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());

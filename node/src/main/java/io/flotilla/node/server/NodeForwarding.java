@@ -81,6 +81,7 @@ final class NodeForwarding implements AutoCloseable {
                 deadline,
                 Math.min(SettingsMapping.valueBytesMax(config), heap.bytes(HeapShare.EFFECTS)),
                 clients::replyBytes));
+    coordinator.stats().compareWith(clients.sessionContext().registry()::calls);
     forwarder.coordinateWith(coordinator);
   }
 

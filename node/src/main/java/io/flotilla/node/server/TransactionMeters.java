@@ -6,6 +6,8 @@ import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.node.transactions.ShardTransactionReport;
+import io.flotilla.proto.admin.CrossShardLoad;
+import io.flotilla.proto.admin.NameCount;
 import io.flotilla.proto.transactions.ShardTransactions;
 import io.flotilla.statemachine.coordinator.Shards;
 import java.util.ArrayList;
@@ -14,6 +16,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
 
 /** Metrics of transactions across shards. Only a shard's leader reports its locks and records. */
 final class TransactionMeters {
@@ -30,6 +33,20 @@ final class TransactionMeters {
 
   /** Registers the counters. Call once. */
   void registerNode() {
+    metrics.counter(
+        "flotilla.transactions.commands",
+        "Commands in requests across shards, including those in transactions and scripts.",
+        () -> load().getCommands());
+    metrics.gauges(
+        "flotilla_transactions_common_requests",
+        "Requests across shards since the node started, for the commonest commands.",
+        "command",
+        () -> byName(load().getRequestsList()));
+    metrics.gauges(
+        "flotilla_transactions_common_key_prefixes",
+        "Requests across shards since the node started, for the commonest key prefixes.",
+        "prefix",
+        () -> byName(load().getKeyPrefixesList()));
     counter(
         "committed", "Transactions across shards that this node committed.", Shards.Event.COMMIT);
     counter(
@@ -52,6 +69,16 @@ final class TransactionMeters {
         "resolved",
         "Transactions that this node finished as a leader because their coordinator did not.",
         Shards.Event.RESOLUTION);
+  }
+
+  private CrossShardLoad load() {
+    NodeCoordinator coordinator = state.coordinator();
+    return coordinator == null ? CrossShardLoad.getDefaultInstance() : coordinator.stats().load();
+  }
+
+  private static Map<String, Double> byName(List<NameCount> counts) {
+    return counts.stream()
+        .collect(Collectors.toMap(NameCount::getName, each -> (double) each.getCount()));
   }
 
   private void counter(String name, String help, Shards.Event event) {

@@ -264,11 +264,13 @@ final class JobRun implements CoordinatedRequest.Observer {
     if (ofCall != null) {
       ofCall.commit(reply);
     }
+    ScriptCallReport scriptCalls = ofCall == null ? ScriptCallReport.EMPTY : ofCall.report();
+    node.stats().add(calls.get(position), scriptCalls);
     return new CallResult(
         reply,
         replied.steps().get(position) * STEP_NANOS,
         ofCall == null ? List.of() : ofCall.denials(),
-        ofCall == null ? ScriptCallReport.EMPTY : ofCall.report(),
+        scriptCalls,
         replied.spanningItems().get(position));
   }
 

@@ -81,6 +81,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   private final JobQueues<ShardId[], JobRun.Submitted> reads =
       newQueues(Arrays::compare, MAX_READ_QUEUING_NANOS);
 
+  private final CrossShardStats stats;
   private final WaitQueues waitQueues = new WaitQueues();
   private final ScriptLogger scriptLogger;
   private final AtomicLongArray counts = new AtomicLongArray(Shards.Event.values().length);
@@ -106,6 +107,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     this.runtime = runtime;
     this.scriptLogger = new ScriptLogger(runtime::nanoTime);
     this.table = table;
+    this.stats = new CrossShardStats(table);
     this.forwarder = forwarder;
     this.views = views;
     this.shards = shards;
@@ -121,6 +123,11 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
    */
   public void startResolving(Duration delay, Predicate<ShardId> isAbsent) {
     shards.home().schedule(new ResolverTask(this, shards, isAbsent)::poll, delay.toNanos());
+  }
+
+  /** What its requests were. */
+  public CrossShardStats stats() {
+    return stats;
   }
 
   /** How often the event has occurred on this node. */

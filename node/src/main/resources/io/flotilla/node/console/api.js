@@ -15,7 +15,9 @@
  *   short_of: string[], unreachable_peers: {node_id: string, reason: string}[]}} ClusterNode
  * @typedef {{cluster_id: string, health: Health, problems: string[], remedies: Remedy[], epoch: number, feature_level: number,
  *   slots_assigned: number, slots_served: number, metadata: Group, nodes: ClusterNode[], shards: Shard[],
- *   answered_by: string, warnings: string[], leader_zone: string, migration: Migration | null, search_indexes: SearchIndex[]}} Status
+ *   answered_by: string, warnings: string[], leader_zone: string, migration: Migration | null, search_indexes: SearchIndex[],
+ *   cross_shard: CrossShardLoad | null}} Status
+ * @typedef {{commands: number, all_commands: number, requests: {name: string}[], key_prefixes: {name: string}[]}} CrossShardLoad
  * @typedef {{name: string, documents: number, indexing_failures: number, documents_unknown: boolean, percent_built: number,
  *   file_bytes: number, pending_keys: number, failed_replicas: number}} SearchIndex
  * @typedef {{id: string, state: string, source: string, read_only_databases: number, started_millis: number, ended_millis: number,

@@ -34,7 +34,7 @@ function drawState() {
     renderReplicas(state.status);
     renderSlots(state);
     renderIndexes(state.status.search_indexes);
-    renderTransactions(state.transactions);
+    renderTransactions(state.transactions, state.status.cross_shard);
     renderOperations(state.operations);
   }
 }

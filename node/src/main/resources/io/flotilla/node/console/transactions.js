@@ -1,23 +1,32 @@
 // The totals of `flotilla transactions`. A cluster that has had no transaction across shards shows none.
 
 import { byId, command, h, render, total } from "./dom.js";
-import { compactSum, duration, micros, UNKNOWN } from "./format.js";
+import { compactSum, duration, micros, percent, UNKNOWN } from "./format.js";
 
-/** @import { Transactions } from "./api.js" */
+/** @import { CrossShardLoad, Transactions } from "./api.js" */
 
 /** By this age, a lock would have been resolved even if its coordinator had failed. */
 const OLD_LOCK_MILLIS = 5000;
 
-/** @param {Transactions | null} report */
-export function renderTransactions(report) {
+/** @param {Transactions | null} report @param {CrossShardLoad | null} load */
+export function renderTransactions(report, load) {
   const isShown =
     report &&
-    (report.commits + report.retries + report.resolutions > 0 || report.shards.some((shard) => shard.open + shard.commit_records > 0));
-  render(byId("transactions"), isShown && describe(report));
+    (Boolean(load) ||
+      report.commits + report.retries + report.resolutions > 0 ||
+      report.shards.some((shard) => shard.open + shard.commit_records > 0));
+  render(byId("transactions"), isShown && describe(report, load));
 }
 
-/** @param {Transactions} report */
-function describe({ shards, commits, retries, resolutions, unreachable_nodes }) {
+/** @param {CrossShardLoad} load */
+function describeLoad({ commands, all_commands, requests, key_prefixes }) {
+  const kinds = requests.map((each) => each.name.toUpperCase()).join(", ");
+  const prefixes = key_prefixes.map((each) => each.name).join(", ");
+  return `${percent((100 * commands) / all_commands)} of commands, mostly in ${kinds}${prefixes && `; key prefixes ${prefixes}`}`;
+}
+
+/** @param {Transactions} report @param {CrossShardLoad | null} load */
+function describe({ shards, commits, retries, resolutions, unreachable_nodes }, load) {
   const hasAllShards = shards.every((shard) => !shard.unknown);
   const hasAllNodes = unreachable_nodes.length === 0;
   const open = shards.map((shard) => shard.open);
@@ -26,6 +35,7 @@ function describe({ shards, commits, retries, resolutions, unreachable_nodes }) 
   const none = hasAllShards ? "none" : UNKNOWN;
   return [
     h("h2", {}, "Transactions across shards"),
+    load ? h("p", {}, describeLoad(load)) : false,
     h(
       "dl",
       { class: "totals" },
