@@ -27,6 +27,11 @@ final class CrossShardScripts {
     return id != 0 && scores.containsKey(id);
   }
 
+  /** Whether the coordinator has recently seen the script use several shards. */
+  boolean hasSpannedShards(Call call) {
+    return scores.getOrDefault(idOf(call), 0) > 1;
+  }
+
   /** Called when a shard has returned the call. */
   void add(Call call) {
     if (scores.size() >= MAX_SCRIPTS) {

@@ -90,12 +90,12 @@ public final class ForwardingStrand extends RunOwner {
     }
 
     /** Both kinds that a coordinator may decline are tried at their shard afterward. */
-    CoordinatedRequest.Kind jobKind() {
+    CoordinatedRequest.Kind jobKind(CrossShardScripts scripts) {
       if (request.kind() == Kind.BLOCKING) {
         return CoordinatedRequest.Kind.BLOCKING;
       }
       if (redirected) {
-        return exceedsCoordinator
+        return exceedsCoordinator || scripts.hasSpannedShards(call)
             ? CoordinatedRequest.Kind.ORDINARY
             : CoordinatedRequest.Kind.REDIRECTED;
       }
@@ -502,7 +502,8 @@ public final class ForwardingStrand extends RunOwner {
     }
     first.attempted = true;
     linger.started(queue.size(), forwarder.nanoTime());
-    coordination.start(first.request, first.call, first.jobKind(), this::onCoordinated);
+    coordination.start(
+        first.request, first.call, first.jobKind(forwarder.crossShardScripts), this::onCoordinated);
     if (first.withdrawn) {
       coordination.withdraw(first.request.hasClientLeft());
     }

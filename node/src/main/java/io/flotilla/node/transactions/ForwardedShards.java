@@ -219,6 +219,11 @@ final class ForwardedShards implements Shards, AutoCloseable {
     return remainingNanos() <= 0 || isAbandoned();
   }
 
+  @Override
+  public long deadlineMillis() {
+    return node.limits.deadline().toMillis();
+  }
+
   private long remainingNanos() {
     return deadlineNanos - node.runtime.nanoTime();
   }

@@ -156,12 +156,15 @@ final class JobRun implements CoordinatedRequest.Observer {
     Coordinator.Outcome outcome =
         Coordinator.run(
             node.table, cluster, new CoordinatedRequest(kind, items, watchedShards, this));
-    return kind == CoordinatedRequest.Kind.BLOCKING
-            && cluster.isAbandoned()
-            && outcome instanceof Coordinator.Outcome.Failed failed
-            && failed.failure() != Shards.Failure.UNKNOWN
+    if (!cluster.isAbandoned()
+        || !(outcome instanceof Coordinator.Outcome.Failed failed)
+        || failed.failure() == Shards.Failure.UNKNOWN) {
+      return outcome;
+    }
+    // A client that has left ends only its own command.
+    return jobs.size() == 1
         ? Coordinator.Outcome.Replied.of(Reply.NIL_ARRAY)
-        : outcome;
+        : new Coordinator.Outcome.Declined(new BitSet());
   }
 
   /** Writes to a hot key would take turns, so they stay in two parts. Reads do not conflict. */
@@ -236,13 +239,11 @@ final class JobRun implements CoordinatedRequest.Observer {
 
   /** A blocking command that has found nothing in a group waits alone. */
   private boolean startsWaiting(Submitted job, Reply reply) {
-    BlockingWait wait = job.blockingWait;
-    if (wait == null
+    if (job.blockingWait == null
         || jobs.size() == 1
         || !(reply instanceof Reply.Nil || reply instanceof Reply.NilArray)) {
       return false;
     }
-    wait.retries();
     runAlone(job);
     return true;
   }

@@ -90,6 +90,38 @@ final class ClusterSimulationTest {
   }
 
   @Test
+  void blockedClientThatLeavesEndsOnlyItsOwnRequest() {
+    simulate(
+        3,
+        cluster -> {
+          String queue = cluster.keyOn(0, "queue");
+          String pop = "BLMOVE " + queue + " " + cluster.keyOn(1, "taken") + " LEFT RIGHT 0";
+          SimulatedNode node = cluster.anyNode();
+          cluster.assertServed(cluster.send(node, command("RPUSH", queue, "x")), 1000);
+          Runnable unlock = cluster.lock(queue);
+          cluster.events.runFor(millis(1000));
+          SimulatedClient leaving = cluster.newUntrackedClient(node);
+          List<Invocation> writes = new ArrayList<>();
+          for (int i = 0; i < 4; i++) {
+            Program write = Program.multi("LLEN " + queue, "INCR " + cluster.keyOn(2, "count"));
+            writes.add(cluster.newUntrackedClient(node).send(write));
+            cluster.events.runFor(millis(1));
+          }
+          Invocation popped = leaving.send(command(pop));
+          cluster.events.runFor(millis(1000));
+          leaving.leave();
+          cluster.events.runFor(millis(1000));
+          unlock.run();
+
+          writes.forEach(each -> cluster.assertServed(each, 4000));
+          cluster.assertServed(popped, 4000);
+          assertThat(popped.replyText()).isEqualTo(KeyspaceModel.NIL);
+          assertThat(writes.getLast().replyText()).startsWith("[1, ");
+          cluster.history.clear(); // The model knows no clients that leave.
+        });
+  }
+
+  @Test
   void seedDeterminesTheHistory() {
     List<String> histories = new ArrayList<>();
     for (int i = 0; i < 2; i++) {

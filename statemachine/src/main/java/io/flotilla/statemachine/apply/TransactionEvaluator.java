@@ -344,6 +344,7 @@ final class TransactionEvaluator {
     private long replyBytes;
     private boolean usedClock;
     private long lastChange = firstVersion;
+    private long dueMillis = Long.MAX_VALUE;
     private Reply.@Nullable Error exceeded;
 
     Pass(
@@ -402,6 +403,7 @@ final class TransactionEvaluator {
                   usedClock,
                   state.version(),
                   lastChange,
+                  dueMillis,
                   costlySteps)
               .toReply();
     }
@@ -440,6 +442,7 @@ final class TransactionEvaluator {
       }
       long version = keyspace.versionOf(key.key());
       long unversioned = keyspace.lastUnversionedChange(key.key());
+      dueMillis = Math.min(dueMillis, keyspace.dueMillis(key.key()));
       lastChange = Math.max(lastChange, Math.max(version, unversioned));
       return Reply.integer(
           DeterministicRandom.seed(

@@ -404,7 +404,7 @@ final class Attempt implements AutoCloseable {
 
   private void addPrediction(Participant owner, long bytes, long callBytes) {
     owner.predictedBytes += bytes;
-    if (memory.addPrediction(bytes, callBytes)) {
+    if (memory.addPrediction(bytes, callBytes) || requireNonNull(predictor).isRoundDue()) {
       runRound();
     }
   }

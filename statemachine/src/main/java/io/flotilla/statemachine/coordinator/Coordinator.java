@@ -3,10 +3,12 @@ package io.flotilla.statemachine.coordinator;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.coordinator.AttemptFailed.Cause;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.MigrationFence;
 import io.flotilla.statemachine.transactions.Operation;
 import java.util.BitSet;
 import java.util.List;
@@ -52,12 +54,10 @@ public final class Coordinator {
    */
   private static final int MAX_TIMES_YIELDED = 40;
 
-  /**
-   * A script has used up its deadline itself only if it has done this much, about 0.1 s of work.
-   */
-  private static final long LONG_SCRIPT_STEPS = 10_000_000;
+  /** A script that takes longer than this for its steps and rounds has been delayed by a shard. */
+  private static final long MIN_STEPS_PER_MICRO = 5;
 
-  private static final int LONG_SCRIPT_ROUNDS = 200;
+  private static final long MAX_ROUND_MICROS = 10_000;
 
   private static final Outcome SCRIPT_TOO_LONG =
       new Outcome.Failed(
@@ -124,10 +124,8 @@ public final class Coordinator {
 
   private boolean needsFullMemory;
 
-  /** When the request began, and the time that a long script has since spent in its executions. */
-  private final long startMicros;
-
-  private long longScriptMicros;
+  /** The time that scripts have spent on their own work. */
+  private long scriptMicros;
 
   /** Whether the last item of some execution has needed several shards. */
   private boolean hasSpannedShards;
@@ -144,7 +142,6 @@ public final class Coordinator {
     this.request = request;
     request.items().forEach(each -> footprint.add(table, each.scope().database(), each.item()));
     this.members = new Members(request.items());
-    this.startMicros = footprint.hasScript ? shards.timeMicros() : 0;
     mayPredict =
         (footprint.hasScript || (footprint.pops && request.isGroup()))
             && shards.placement().featureLevel() >= FeatureLevel.SHARED_ROUNDS;
@@ -206,7 +203,9 @@ public final class Coordinator {
             ? SCRIPT_TOO_LONG
             : ofLastAttempt;
     boolean exceedsLimit =
-        cause instanceof Cause.Rejected
+        (cause instanceof Cause.Rejected(Reply.Error error)
+                && !error.equals(Meter.OUT_OF_MEMORY)
+                && !error.equals(MigrationFence.READ_ONLY))
             || (outcome instanceof Outcome.Failed failed
                 && failed.failure() == Shards.Failure.TOO_LARGE);
     return exceedsLimit
@@ -218,9 +217,7 @@ public final class Coordinator {
   }
 
   private boolean hasSpentItsDeadline() {
-    return longScriptMicros > 0
-        && shards.isOverdue()
-        && longScriptMicros > (shards.timeMicros() - startMicros) * 3 / 4;
+    return shards.isOverdue() && scriptMicros / 1000 > shards.deadlineMillis() * 3 / 4;
   }
 
   private Outcome runAttempt() {
@@ -297,6 +294,7 @@ public final class Coordinator {
 
   /** Returns null if the request must run again under the same locks. */
   private @Nullable Outcome executeOnce(Attempt attempt) {
+    int roundsBefore = attempt.rounds();
     long beginMicros = footprint.hasScript ? shards.timeMicros() : 0;
     try (Execution execution =
         new Execution(table, shards, request, attempt, members, hasWaited, randomSeed)) {
@@ -311,9 +309,12 @@ public final class Coordinator {
         throw failed;
       } finally {
         hasSpannedShards |= attempt.spansShards();
-        if (footprint.hasScript
-            && (execution.steps() > LONG_SCRIPT_STEPS || attempt.rounds() > LONG_SCRIPT_ROUNDS)) {
-          longScriptMicros += shards.timeMicros() - beginMicros;
+        if (footprint.hasScript) {
+          scriptMicros +=
+              Math.min(
+                  shards.timeMicros() - beginMicros,
+                  execution.steps() / MIN_STEPS_PER_MICRO
+                      + (attempt.rounds() - roundsBefore) * MAX_ROUND_MICROS);
         }
       }
     }

@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.ReplyCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -60,6 +61,8 @@ final class Predictor implements AutoCloseable {
   /** One bit for each database that the execution has flushed. */
   private int flushed;
 
+  private long stepsAtRound;
+
   /** Whether a write has no prediction because it might have copied too much. */
   private boolean hasStoppedForMemory;
 
@@ -98,6 +101,13 @@ final class Predictor implements AutoCloseable {
     listed = keys;
     listedDatabase = database;
     listedBytes = ReplySize.of(Reply.array(keys));
+  }
+
+  /** Whether a round must verify the predictions now, and with that check the request's limits. */
+  boolean isRoundDue() {
+    boolean isDue = copies.steps() - stepsAtRound > EntryBudget.DEFAULT_STEPS;
+    stepsAtRound = isDue ? copies.steps() : stepsAtRound;
+    return isDue;
   }
 
   /** The work of the predicted calls, which their leaders repeat. */

@@ -86,6 +86,9 @@ public interface Shards {
    */
   boolean pause();
 
+  /** The time from a request's arrival to its deadline. */
+  long deadlineMillis();
+
   /** Whether the deadline has passed. */
   boolean isOverdue();
 

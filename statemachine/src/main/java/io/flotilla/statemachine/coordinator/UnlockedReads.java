@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <ul>
  *   <li>No key has changed since a version that its shard had reached before the first read was
- *       sent. This needs no further round.
+ *       sent, and none expires by the latest of the shards' clocks. This needs no further round.
  *   <li>A last round finds every key unchanged and unlocked, so all were at its start, and at the
  *       last read.
  * </ul>
@@ -31,6 +31,7 @@ final class UnlockedReads {
 
   private int evaluations;
   private boolean mayHaveChanged;
+  private long dueMillis = Long.MAX_VALUE;
 
   UnlockedReads(Shards shards, StepResults results, @Nullable ShardId busyShard) {
     this.shards = shards;
@@ -65,6 +66,7 @@ final class UnlockedReads {
         from.sequence > 1
             || evaluated.lastChange() > from.versionBeforeReads
             || evaluated.version() < from.versionBeforeReads;
+    dueMillis = Math.min(dueMillis, evaluated.dueMillis());
     shards.setKnownVersion(from.shard, evaluated.version());
   }
 
@@ -74,7 +76,7 @@ final class UnlockedReads {
         participants.stream()
             .filter(each -> !each.versions.isEmpty() && !each.equals(readLast))
             .toList();
-    if (evaluations < 2 || !mayHaveChanged || read.isEmpty()) {
+    if (evaluations < 2 || (!mayHaveChanged && dueMillis > timeMillis) || read.isEmpty()) {
       return;
     }
     List<Shards.Response> responses =

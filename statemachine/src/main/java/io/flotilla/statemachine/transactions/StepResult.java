@@ -64,6 +64,7 @@ public sealed interface StepResult {
    * @param usedClock whether a call depended on that time, other than through expirations
    * @param version the shard's version; -1 from a leader of version 0.3.0
    * @param lastChange a version after which no key of an {@link Operation.Version} has changed
+   * @param dueMillis the first expiration among those keys
    * @param costlySteps the steps of the operations that took many, by their positions
    */
   record Evaluated(
@@ -73,17 +74,19 @@ public sealed interface StepResult {
       boolean usedClock,
       long version,
       long lastChange,
+      long dueMillis,
       SortedMap<Integer, Long> costlySteps)
       implements StepResult {
     @Override
     public Reply toReply() {
-      List<Reply> fields = new ArrayList<>(6 + 2 * costlySteps.size());
+      List<Reply> fields = new ArrayList<>(7 + 2 * costlySteps.size());
       fields.add(Reply.integer(timeMillis));
       fields.add(Reply.integer(steps));
       fields.add(Reply.array(replies));
       fields.add(Reply.yesNo(usedClock));
       fields.add(Reply.integer(version));
       fields.add(Reply.integer(lastChange));
+      fields.add(Reply.integer(dueMillis));
       costlySteps.forEach((position, count) -> {
         fields.add(Reply.integer(position));
         fields.add(Reply.integer(count));
@@ -94,7 +97,7 @@ public sealed interface StepResult {
     private static Evaluated of(List<? extends Reply> fields, Reply.Array replies) {
       boolean hasVersions = fields.size() > 4;
       SortedMap<Integer, Long> costlySteps = new TreeMap<>();
-      for (int i = 6; i < fields.size(); i += 2) {
+      for (int i = 7; i < fields.size(); i += 2) {
         costlySteps.put((int) integer(fields.get(i)), integer(fields.get(i + 1)));
       }
       return new Evaluated(
@@ -104,6 +107,7 @@ public sealed interface StepResult {
           fields.size() > 3 && Reply.ONE.equals(fields.get(3)),
           hasVersions ? integer(fields.get(4)) : -1,
           hasVersions ? integer(fields.get(5)) : Long.MAX_VALUE,
+          hasVersions ? integer(fields.get(6)) : 0,
           costlySteps);
     }
   }

@@ -8,10 +8,12 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -136,6 +138,46 @@ final class SharedRoundsTest extends ClusterScenarios {
       assertThat(evaluationsOf("MGET a b c")).as(write).isEqualTo(6);
       assertThat(evaluationsOf("MGET a b c")).isEqualTo(3);
     }
+  }
+
+  @Test
+  void aReadInOneRoundSeesKeysExpireTogether() {
+    exec("SET a 1 PX 100", "SET b 1 PX 100");
+    cluster.ownerOf("b").nowMillis += 200;
+    cluster.ownerOf("b").sweep("b");
+    run("MGET {a}other {b}other");
+    assertThat(run("MGET a b")).isEqualTo("nil nil");
+  }
+
+  @Test
+  void predictedWritesCountTowardTheStepLimit() {
+    run("RPUSH b" + " x".repeat(20_000));
+    Map<String, String> settings = Map.of("command-max-steps", "20000000");
+    cluster.members.forEach(shard -> shard.apply(new LogEntry.Settle(0, 1, settings)));
+    cluster.sent.clear();
+    assertThat(run("EVAL \"while true do redis.call('LREM', 'b', 0, 'y') end\" 2 a b"))
+        .contains("command-max-steps");
+    assertThat(cluster.sent.stream().limit(8))
+        .filteredOn(TransactionStep.Kind.EVALUATE::equals)
+        .hasSizeGreaterThan(3);
+  }
+
+  @ParameterizedTest
+  @CsvSource({"30000000, 0, TOO_LARGE", "30000000, 4000, OVERLOADED", "10, 0, OVERLOADED"})
+  void onlyAScriptThatSpendsItsDeadlineItselfIsNotWorthARetry(
+      int loops, long millisInQueue, Shards.Failure expected) {
+    cluster.elapsedMillis = millisInQueue;
+    cluster.replicas =
+        (shard, key) -> {
+          cluster.elapsedMillis = SimulatedClient.DEADLINE_MILLIS;
+          return shard.leader.transactions().copy(key);
+        };
+    SimulatedClient client =
+        cluster.start(
+            "EVAL \"for i = 1, " + loops + " do end return redis.call('INCR', 'c')\" 2 a b");
+    cluster.deliverAll();
+    assertThat(((Coordinator.Outcome.Failed) requireNonNull(client.outcome)).failure())
+        .isEqualTo(expected);
   }
 
   private int evaluationsOf(String line) {

@@ -25,6 +25,8 @@ final class SimulatedClient implements Shards {
   /** Stands for the deadline. */
   private static final int MAX_PAUSES = 20;
 
+  static final long DEADLINE_MILLIS = 5000;
+
   private final SimulatedCluster cluster;
   private final Semaphore toClient = new Semaphore(0);
   private final Semaphore toTest = new Semaphore(0);
@@ -162,7 +164,12 @@ final class SimulatedClient implements Shards {
 
   @Override
   public boolean isOverdue() {
-    return killed || pauses > MAX_PAUSES;
+    return killed || pauses > MAX_PAUSES || cluster.elapsedMillis >= DEADLINE_MILLIS;
+  }
+
+  @Override
+  public long deadlineMillis() {
+    return DEADLINE_MILLIS;
   }
 
   @Override
@@ -238,7 +245,7 @@ final class SimulatedClient implements Shards {
 
   @Override
   public long timeMicros() {
-    return cluster.counter;
+    return cluster.counter + 1000 * cluster.elapsedMillis;
   }
 
   @Override

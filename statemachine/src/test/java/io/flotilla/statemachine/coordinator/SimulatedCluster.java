@@ -107,6 +107,10 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   public @Nullable Long smallValueBytes;
 
   long counter;
+
+  /** The time of the coordinators, whose deadlines all count from 0. */
+  long elapsedMillis;
+
   long waitingMemoryBytes = Long.MAX_VALUE;
   int featureLevel = FeatureLevel.NEWEST;
   long smallMemoryBytes = 1 << 20;
