@@ -69,7 +69,10 @@ final class TransactionFaults {
             "a read across shards does not validate the versions that it saw",
             List.of("bank"),
             BankWorkload.WRONG_TOTAL,
-            new Edit(ATTEMPT, "      validate();", "")),
+            new Edit(
+                ATTEMPT,
+                "reads.validate(participants.values(), time.forSteps(), readsWait());",
+                "")),
         fault(
             "swept-locked-key",
             "a sweep removes a key that expires while a transaction has locked it",

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -41,7 +42,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 final class LockChecksTest {
   private static final ShardId HOME = new ShardId("5".repeat(40));
 
-  private final PlainShard shard = new PlainShard().raised();
+  private PlainShard shard = new PlainShard().raised();
   private long attempts;
 
   @ParameterizedTest(name = "{1} in database {0}")
@@ -249,6 +250,8 @@ final class LockChecksTest {
 
   @Test
   void recordedRandomKeyDoesNotExpireLockedKey() {
+    shard = new PlainShard(); // At a later level, the transaction waits for the lock.
+    shard.apply(new LogEntry.Raise(shard.nowMillis, FeatureLevel.LISTINGS_WAIT - 1));
     shard.run(0, "MSET a v b v");
     shard.run(0, "PEXPIRE a 5");
     assertThat(List.of(randomKey("a"), randomKey("b"))).containsExactly("a", "b");
