@@ -159,7 +159,8 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public Call call() {
-      return new Call(item, Scope.plain(program.database(), cluster.isSplit), true, false, false, null);
+      return new Call(
+          item, Scope.plain(program.database(), cluster.isSplit), true, false, false, null);
     }
 
     @Override
@@ -169,7 +170,8 @@ final class SimulatedClient implements ConnectionListener {
 
     @Override
     public boolean needsCoordinator() {
-      return cluster.isSplit && !program.is("WATCH")
+      return cluster.isSplit
+          && !program.is("WATCH")
           && Routing.needsCoordinator(
               SimulatedNode.TABLE, new ViewPlacement(cluster.view), program.database(), item);
     }
