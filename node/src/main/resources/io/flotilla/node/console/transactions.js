@@ -12,7 +12,7 @@ const OLD_LOCK_MILLIS = 5000;
 export function renderTransactions(report, load) {
   const isShown =
     report &&
-    (Boolean(load) ||
+    (load !== null ||
       report.commits + report.retries + report.resolutions > 0 ||
       report.shards.some((shard) => shard.open + shard.commit_records > 0));
   render(byId("transactions"), isShown && describe(report, load));
@@ -35,7 +35,7 @@ function describe({ shards, commits, retries, resolutions, unreachable_nodes }, 
   const none = hasAllShards ? "none" : UNKNOWN;
   return [
     h("h2", {}, "Transactions across shards"),
-    load ? h("p", {}, describeLoad(load)) : false,
+    load !== null && h("p", {}, describeLoad(load)),
     h(
       "dl",
       { class: "totals" },
