@@ -85,6 +85,9 @@ final class LeaderZoneClusterTest {
     await()
         .untilAsserted(() ->
             assertThat(status(admin).getShardsList())
+                // A node may win an election before the metadata prefers it.
+                .filteredOn(
+                    shard -> shard.getGroup().getLeaderId().equals(shard.getPreferredLeaderId()))
                 .map(shard -> shard.getGroup().getLeaderName())
                 .containsExactlyInAnyOrder(names));
   }
