@@ -140,7 +140,9 @@ record HeapCensus(
         : (dump.field(dump.reference(thread, "holder"), "threadStatus") & WAITING) != 0;
   }
 
-  /** The JDK does not count the buffers that Netty allocates without a cleaner. */
+  /**
+   * The JDK counts Netty's buffers, but not those that Ratis's copy allocates without a cleaner.
+   */
   private static long directBytes(HeapDump dump) {
     String netty = "io.netty.util.internal.PlatformDependent.DIRECT_MEMORY_COUNTER";
     long free =
@@ -148,7 +150,7 @@ record HeapCensus(
             .filter(chunk -> dump.className(dump.reference(chunk, "arena")).endsWith("DirectArena"))
             .mapToLong(chunk -> dump.field(chunk, "freeBytes"))
             .sum();
-    return Stream.of("java.nio.Bits.RESERVED_MEMORY", netty, "org.apache.ratis.thirdparty." + netty)
+    return Stream.of("java.nio.Bits.RESERVED_MEMORY", "org.apache.ratis.thirdparty." + netty)
             .mapToLong(name -> counter(dump, dump.staticReference(name)))
             .sum()
         - free;
