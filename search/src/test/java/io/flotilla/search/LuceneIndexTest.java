@@ -339,6 +339,22 @@ final class LuceneIndexTest {
     }
   }
 
+  @Test
+  void vectorsOutsideTheGraphOfTheirSegmentAreFound() throws IOException {
+    redefine("SCHEMA v VECTOR HNSW 8 TYPE FLOAT32 DISTANCE_METRIC IP EF_CONSTRUCTION 20 DIM 1");
+    for (int i = 0; i < 2100; i++) {
+      put("k" + i, "v", SimulatedShards.blob(i));
+    }
+    put("huge", "v", "aaaa");
+    put("deleted", "v", "bbbb");
+    await().pollInSameThread().until(() -> !maintain(60));
+    assertThat(segments(IndexView::hasGraphs)).isOne();
+    put("deleted");
+
+    assertThat(neighbors("*", "v", SimulatedShards.blob(1))).startsWith("huge", "k2099");
+    assertThat(neighbors("*", "v", "aaaa")).startsWith("huge", "k2099");
+  }
+
   private List<String> neighbors(String filter, String field, String vector) throws IOException {
     return search(
             "FT.SEARCH i ? PARAMS 2 p ? NOCONTENT", filter + "=>[KNN 10 @" + field + " $p]", vector)

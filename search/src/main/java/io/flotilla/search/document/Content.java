@@ -39,11 +39,11 @@ public sealed interface Content permits HashContent, JsonContent {
   List<Datum> values(FieldDefinition field, Budget budget);
 
   /**
-   * The vector to index, or null if there is none.
+   * The vectors to index.
    *
-   * @throws CommandException if it is invalid
+   * @throws CommandException if one is invalid
    */
-  float @Nullable [] vector(FieldDefinition field, Budget budget);
+  List<float[]> vectors(FieldDefinition field, Budget budget);
 
   /** Visits the names and values that a client receives unless it selects some. */
   void forEach(Budget budget, BiConsumer<byte[], byte[]> visitor);

@@ -7,6 +7,7 @@ import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldFlag;
 import io.flotilla.search.schema.FieldType;
+import io.flotilla.search.schema.VectorOptions;
 import io.flotilla.statemachine.command.CommandException;
 import java.util.List;
 import java.util.Set;
@@ -21,7 +22,6 @@ import org.apache.lucene.document.StringField;
 import org.apache.lucene.index.Term;
 import org.apache.lucene.index.VectorSimilarityFunction;
 import org.apache.lucene.util.BytesRef;
-import org.jspecify.annotations.Nullable;
 
 /** Adds the fields of a schema to one Lucene document. */
 final class FieldMapper {
@@ -42,7 +42,7 @@ final class FieldMapper {
   void add(FieldDefinition field, Content content, Budget budget) {
     boolean exists =
         field.type() == FieldType.VECTOR
-            ? addVector(field, content.vector(field, budget))
+            ? addVectors(field, content.vectors(field, budget))
             : addValues(field, content.values(field, budget));
     if (!exists && field.has(FieldFlag.INDEXMISSING)) {
       Term missing = Layout.missing(field);
@@ -59,10 +59,16 @@ final class FieldMapper {
     }
   }
 
-  private boolean addVector(FieldDefinition field, float @Nullable [] vector) {
-    if (vector == null) {
-      return false;
+  private boolean addVectors(FieldDefinition field, List<float[]> vectors) {
+    if (vectors.size() == 1 && VectorOptions.isBounded(vectors.getFirst())) {
+      addVector(field, vectors.getFirst());
+    } else if (!vectors.isEmpty()) {
+      document.add(ScannedVectors.of(field, vectors));
     }
+    return !vectors.isEmpty();
+  }
+
+  private void addVector(FieldDefinition field, float[] vector) {
     VectorSimilarityFunction similarity =
         switch (field.vector().metric()) {
           case L2 -> VectorSimilarityFunction.EUCLIDEAN;
@@ -70,7 +76,6 @@ final class FieldMapper {
           case COSINE -> VectorSimilarityFunction.DOT_PRODUCT;
         };
     document.add(new KnnFloatVectorField(Layout.name(field), vector, similarity));
-    return true;
   }
 
   private boolean addValues(FieldDefinition field, List<Datum> values) {

@@ -57,9 +57,9 @@ record HashContent(BytesRef encoded) implements Content {
   }
 
   @Override
-  public float @Nullable [] vector(FieldDefinition field, Budget budget) {
+  public List<float[]> vectors(FieldDefinition field, Budget budget) {
     byte[] blob = text(field.path(), budget);
-    return blob == null ? null : field.vector().decode(blob);
+    return blob == null ? List.of() : List.of(field.vector().decodeStored(blob));
   }
 
   @Override

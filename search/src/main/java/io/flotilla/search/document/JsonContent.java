@@ -29,6 +29,9 @@ import org.jspecify.annotations.Nullable;
 record JsonContent(JsonNode root, BytesRef encoded) implements Content {
   private static final byte[] ROOT_NAME = {'$'};
 
+  /** A vector is an array, part of a doc value, and in Lucene's buffer. */
+  private static final int VECTOR_COPIES = 3;
+
   static JsonContent of(JsonNode root) {
     ByteSink sink = new ByteSink((int) root.size());
     PackedStream.emit(root, 0, root.size(), sink::raw);
@@ -93,11 +96,28 @@ record JsonContent(JsonNode root, BytesRef encoded) implements Content {
   }
 
   @Override
-  public float @Nullable [] vector(FieldDefinition field, Budget budget) {
-    List<JsonNode> elements = elements(field.path(), budget);
-    if (elements.isEmpty()) {
-      return null;
+  public List<float[]> vectors(FieldDefinition field, Budget budget) {
+    List<JsonNode> selected =
+        select(field.path(), budget).stream()
+            .map(Match::node)
+            .filter(node -> node.kind() != JsonKind.NULL)
+            .toList();
+    // A single array is one vector, or contains several.
+    List<JsonNode> values = selected.size() == 1 ? flatten(selected, budget) : selected;
+    if (values.stream().anyMatch(node -> node.kind() != JsonKind.ARRAY)) {
+      return List.of(vector(field, values, budget));
     }
+    List<float[]> vectors = new ArrayList<>();
+    for (JsonNode array : values) {
+      if (array.count() > 0) {
+        vectors.add(vector(field, flatten(List.of(array), budget), budget));
+      }
+    }
+    return vectors;
+  }
+
+  private static float[] vector(FieldDefinition field, List<JsonNode> elements, Budget budget) {
+    budget.memory((long) VECTOR_COPIES * Float.BYTES * field.vector().dimensions());
     float[] vector = new float[field.vector().dimensions()];
     for (int i = 0; i < vector.length; i++) {
       if (elements.size() != vector.length || !elements.get(i).kind().isNumber()) {
@@ -117,9 +137,12 @@ record JsonContent(JsonNode root, BytesRef encoded) implements Content {
 
   /** The selected values without nulls, where each array is replaced by its elements. */
   private List<JsonNode> elements(FieldPath path, Budget budget) {
+    return flatten(select(path, budget).stream().map(Match::node).toList(), budget);
+  }
+
+  private static List<JsonNode> flatten(List<JsonNode> nodes, Budget budget) {
     List<JsonNode> elements = new ArrayList<>();
-    for (Match match : select(path, budget)) {
-      JsonNode node = match.node();
+    for (JsonNode node : nodes) {
       if (node.kind() == JsonKind.ARRAY) {
         budget.memory((long) Datum.OVERHEAD_BYTES * node.count());
         for (MemberCursor cursor = node.members(0); cursor.next(); ) {

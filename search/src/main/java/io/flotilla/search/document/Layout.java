@@ -64,6 +64,11 @@ public final class Layout {
     return VALUE_NAMES.get(field.number());
   }
 
+  /** The doc value with a field's {@link ScannedVectors}. */
+  static String vectorsName(FieldDefinition field) {
+    return "vectors" + name(field);
+  }
+
   static boolean hasStringValue(FieldDefinition field) {
     return field.type() == FieldType.TAG
         || (field.type() != FieldType.NUMERIC && field.has(FieldFlag.SORTABLE));

@@ -1,15 +1,18 @@
 package io.flotilla.search.match;
 
 import io.flotilla.search.document.Layout;
+import io.flotilla.search.document.ScannedVectors;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.schema.VectorOptions;
 import java.io.IOException;
 import java.util.Arrays;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.apache.lucene.index.LeafReader;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.search.AcceptDocs;
+import org.apache.lucene.search.DocIdSetIterator;
 import org.apache.lucene.search.TopKnnCollector;
 import org.apache.lucene.search.Weight;
 import org.apache.lucene.search.knn.KnnSearchStrategy;
@@ -38,7 +41,8 @@ final class NeighborSearch {
   /** Returns the numbers of the nearest documents in ascending order. */
   int[] run() throws IOException {
     boolean isApproximate =
-        nearest.target().field().vector().algorithm() == VectorOptions.Algorithm.HNSW;
+        nearest.target().field().vector().algorithm() == VectorOptions.Algorithm.HNSW
+            && VectorOptions.isBounded(nearest.target().vector());
     for (LeafReaderContext leaf : shard.view().leaves()) {
       if (!(isApproximate && IndexView.hasGraphs(leaf) && searchGraph(leaf))) {
         shard.scan(List.of(leaf), filter, this::offer);
@@ -83,6 +87,14 @@ final class NeighborSearch {
             .sorted()
             .toArray(),
         this::offer);
+    DocIdSetIterator others = ScannedVectors.in(reader, nearest.target().field());
+    IntStream.Builder outsideGraph = IntStream.builder();
+    while (others.nextDoc() != DocIdSetIterator.NO_MORE_DOCS) {
+      if (accepted.get(others.docID())) {
+        outsideGraph.add(leaf.docBase + others.docID());
+      }
+    }
+    shard.revisit(outsideGraph.build().toArray(), this::offer);
     return true;
   }
 

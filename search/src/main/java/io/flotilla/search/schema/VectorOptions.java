@@ -62,8 +62,17 @@ public record VectorOptions(
     return new VectorOptions(algorithm, type, dimensions, metric, links, efConstruction, efRuntime);
   }
 
-  /** Decodes a vector from a hash field or a parameter. */
+  /** Decodes the vector of a query. */
   public float[] decode(byte[] blob) {
+    float[] vector = decodeStored(blob);
+    if (!Double.isFinite(squares(vector))) {
+      throw new CommandException("Invalid vector: an element is NaN, infinite or too large");
+    }
+    return vector;
+  }
+
+  /** Decodes a vector from a hash field, whose elements may have any value. */
+  public float[] decodeStored(byte[] blob) {
     if (blob.length != dimensions * type.bytes) {
       throw new CommandException(
           "Invalid vector: blob size ("
@@ -80,17 +89,23 @@ public record VectorOptions(
     return prepare(vector);
   }
 
-  /** Validates a vector. For COSINE, scales it in place to length 1, unless it is zero. */
-  public float[] prepare(float[] vector) {
+  /** Whether no distance between this vector and another such one overflows a float. */
+  public static boolean isBounded(float[] vector) {
+    return squares(vector) <= Float.MAX_VALUE / 8;
+  }
+
+  private static double squares(float[] vector) {
     double squares = 0;
     for (float element : vector) {
       squares += (double) element * element;
     }
-    // No distance between two valid vectors overflows.
-    if (!(squares <= Float.MAX_VALUE / 8)) {
-      throw new CommandException("Invalid vector: an element is NaN, infinite or too large");
-    }
-    if (metric == Metric.COSINE && squares > 0) {
+    return squares;
+  }
+
+  /** For COSINE, scales a vector in place to length 1, unless it is zero. */
+  public float[] prepare(float[] vector) {
+    double squares = metric == Metric.COSINE ? squares(vector) : 0;
+    if (squares > 0) {
       double scale = 1 / Math.sqrt(squares);
       for (int i = 0; i < vector.length; i++) {
         vector[i] = (float) (vector[i] * scale);
