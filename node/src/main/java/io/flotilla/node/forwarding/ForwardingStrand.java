@@ -15,10 +15,10 @@ import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -138,9 +138,7 @@ public final class ForwardingStrand extends RunOwner {
   /** The requests without a reply; the first ones are those of the runs in flight. */
   private final ArrayDeque<Pending> queue = new ArrayDeque<>();
 
-  /** For each shard, the index of the last entry that contains a command of this connection. */
-  private final Map<GroupId, Long> lastIndexes = new HashMap<>(2);
-
+  private final WrittenIndexes written = new WrittenIndexes();
   private final RunWindow window = new RunWindow();
   private final StrandCoordination coordination;
   private final GroupLinger linger = new GroupLinger();
@@ -234,7 +232,12 @@ public final class ForwardingStrand extends RunOwner {
 
   /** Whether any of its requests has gone through a log. */
   public boolean hasWritten() {
-    return !lastIndexes.isEmpty();
+    return !written.known().isEmpty();
+  }
+
+  /** Null unless a request has had its reply before its COMMITs; completes when some have ended. */
+  public @Nullable CompletableFuture<?> pendingCommits() {
+    return written.pendingCommits();
   }
 
   /**
@@ -243,6 +246,7 @@ public final class ForwardingStrand extends RunOwner {
    */
   public int minReplicas(ToIntFunction<ReplicaCounts> count) {
     List<GroupId> all = forwarder.groups();
+    Map<GroupId, Long> lastIndexes = written.known();
     lastIndexes.keySet().retainAll(all);
     return all.stream()
         .filter(group -> lastIndexes.isEmpty() || lastIndexes.containsKey(group))
@@ -514,7 +518,7 @@ public final class ForwardingStrand extends RunOwner {
     if (result instanceof RequestCoordinator.Replied replied) {
       progressNanos = forwarder.nanoTime();
       linger.replied(queue.size(), progressNanos);
-      replied.indexes().forEach((group, index) -> lastIndexes.merge(group, index, Math::max));
+      written.add(replied);
       for (RequestCoordinator.CallResult each : replied.calls()) {
         Pending done = queue.remove();
         forwarder.crossShardScripts.completed(done.call, each.spansShards());
@@ -548,7 +552,7 @@ public final class ForwardingStrand extends RunOwner {
       return;
     }
     if (run.logged && run.index > 0) {
-      lastIndexes.merge(run.group, run.index, Math::max);
+      written.add(run.group, run.index);
     }
     for (Outcome outcome : run.outcomes) {
       if (outcome.reply() == Reply.NoReply.NEEDS_COORDINATOR) {

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 
 /** Runs the requests that one shard cannot run alone. Thread-safe; never blocks. */
@@ -42,9 +43,14 @@ public interface RequestCoordinator {
    * The job's first calls have run. Any others must be submitted again.
    *
    * @param indexes for each shard that has logged a step, the index of the last one
+   * @param commits completes with the same for the COMMITs that may follow this result
    * @param declinesNext whether the next call must run alone
    */
-  record Replied(List<CallResult> calls, Map<GroupId, Long> indexes, boolean declinesNext)
+  record Replied(
+      List<CallResult> calls,
+      Map<GroupId, Long> indexes,
+      CompletableFuture<Map<GroupId, Long>> commits,
+      boolean declinesNext)
       implements Result {}
 
   /** None of its calls has a reply. */

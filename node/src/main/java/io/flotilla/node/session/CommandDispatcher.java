@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.RequestGate.Stage;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
@@ -166,6 +167,8 @@ final class CommandDispatcher {
       if (!session.pipelinedPublish().tryDefer(request)) {
         hold(request, Reason.IN_ORDER);
       }
+    } else if (awaitsCommits(entry)) {
+      hold(request, Reason.COMMITS);
     } else if (expectsLargeReply(request) && !session.flow().hasCapacityForNext()) {
       hold(request, Reason.REPLY_MEMORY);
     } else {
@@ -253,6 +256,21 @@ final class CommandDispatcher {
     };
   }
 
+  /**
+   * Node commands such as INFO and WAIT do not wait for locks, but must find the connection's
+   * writes. If it returns true, a recheck follows.
+   */
+  private boolean awaitsCommits(BoundCommand entry) {
+    CompletableFuture<?> commits =
+        entry.ordering() == Ordering.IN_ORDER && !entry.command().group().equals("pubsub")
+            ? shards.pendingCommits()
+            : null;
+    if (commits != null) {
+      var unused = commits.thenRunAsync(this::recheck, session.connection().loop()::execute);
+    }
+    return commits != null;
+  }
+
   // ------------------------------------------------------------------ waiting
 
   /** Makes a request wait, to be dispatched again from the start. */
@@ -326,6 +344,7 @@ final class CommandDispatcher {
       context.clients().removePaused(session);
     }
     waits.end(Reason.IN_ORDER);
+    waits.end(Reason.COMMITS);
     waits.end(Reason.NO_LEADER);
     waits.end(Reason.PAUSED);
     waits.end(Reason.REPLY_MEMORY);

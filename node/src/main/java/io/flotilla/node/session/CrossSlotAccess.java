@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -123,6 +124,10 @@ final class CrossSlotAccess {
       forwarding = new ForwardingShardAccess(session);
     }
     return forwarding;
+  }
+
+  @Nullable CompletableFuture<?> pendingCommits() {
+    return forwarding == null ? null : forwarding.pendingCommits();
   }
 
   /** A replica count for the forwarded writes; the maximum integer if there are none. */

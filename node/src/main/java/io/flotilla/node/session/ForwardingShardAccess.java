@@ -15,6 +15,7 @@ import io.flotilla.node.shard.hooks.ClientTrackingListener;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -179,6 +180,11 @@ final class ForwardingShardAccess extends ShardAccess {
   @Override
   int replicasApplied() {
     return strand().minReplicas(ReplicaCounts::applied);
+  }
+
+  @Override
+  @Nullable CompletableFuture<?> pendingCommits() {
+    return strand == null ? null : strand.pendingCommits();
   }
 
   boolean hasWritten() {

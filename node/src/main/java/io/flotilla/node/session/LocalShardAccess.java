@@ -19,6 +19,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.ToIntBiFunction;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -395,6 +396,11 @@ final class LocalShardAccess extends ShardAccess {
   /** Whether every request to this shard has completed. */
   boolean isIdle(LocalShard local) {
     return strand(local).isIdle();
+  }
+
+  @Override
+  @Nullable CompletableFuture<?> pendingCommits() {
+    return crossSlot.pendingCommits();
   }
 
   @Override

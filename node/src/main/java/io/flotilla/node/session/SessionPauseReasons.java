@@ -11,6 +11,8 @@ import java.util.Set;
  * <pre>
  *   IN_ORDER      a request observes, changes or emits what       ── the earlier replies are ready
  *                 earlier requests may still change
+ *   COMMITS       the same, for writes across shards that have    ── their COMMITs have an outcome
+ *                 had their replies
  *   NO_LEADER     a request waits for its shard to have a known   ── a new view or leader, or timeout
  *                 leader, or for its slot's cutover to end
  *   PAUSED        a request waits for CLIENT PAUSE to end         ── UNPAUSE, or the pause expires
@@ -26,13 +28,14 @@ import java.util.Set;
  *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *
- * <p>The first five hold the request in the {@link CommandDispatcher}; there is at most one, since
+ * <p>The first six hold the request in the {@link CommandDispatcher}; there is at most one, since
  * nothing is decoded after it. When such a wait ends, the request is dispatched again from the
  * start and may hit another reason.
  */
 final class SessionPauseReasons {
   enum Reason {
     IN_ORDER,
+    COMMITS,
     NO_LEADER,
     PAUSED,
     PUSHES,

@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.Command.Body;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -69,6 +70,9 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
 
   /** Handles a request that got no reply from the state machine. */
   abstract void failed(ShardRequest request, Failure failure);
+
+  /** Null unless a request has had its reply before its COMMITs; completes when some have ended. */
+  abstract @Nullable CompletableFuture<?> pendingCommits();
 
   /** See {@link Session#replicasPersisted}. */
   abstract int replicasPersisted();

@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The connections whose next read waits for the locks of a transaction across shards, in arrival
  * order. On the leader each has a claim in the {@link LockWaits}, so that new locks cannot starve
- * it.
+ * it. A listing waits only for the transactions that it has found, and so holds back no others.
  *
  * <p>Confined to the shard loop, except for {@link #isEmpty}.
  */
@@ -57,7 +57,8 @@ final class LockedReads {
     }
     Iterator<Request> each = reads.iterator();
     Request first = each.next();
-    if (first.kind == Request.Kind.STALE_READ) {
+    if (first.kind == Request.Kind.STALE_READ
+        || (isSingleListing(reads) && mayIgnore(first, locks))) {
       return null;
     }
     LockFootprint footprint = footprint(first);
@@ -69,6 +70,30 @@ final class LockedReads {
       footprint.addAll(footprint(next));
     }
     return locks.blocks(footprint) ? footprint : null;
+  }
+
+  /**
+   * Whether a read may run despite the locks on its keys. A listing needs only the transactions
+   * that may have had their replies before it began.
+   */
+  static boolean mayIgnore(Request read, LockChecks locks) {
+    if (read.kind == Request.Kind.STALE_READ) {
+      return true;
+    }
+    if (!LockChecks.isListing(read.command())) {
+      return false;
+    }
+    if (read.earlierHolders == null) {
+      read.earlierHolders = locks.holdersOf(read.scope().database(), key -> true);
+    }
+    return read.earlierHolders.stream().noneMatch(locks::isHolder);
+  }
+
+  /** Whether the first read is a listing, and no other must see the same state. */
+  private static boolean isSingleListing(Iterable<Request> reads) {
+    Iterator<Request> each = reads.iterator();
+    return LockChecks.isListing(each.next().command())
+        && !(each.hasNext() && each.next().continuesTransaction());
   }
 
   private LockFootprint footprint(Request read) {
@@ -85,7 +110,9 @@ final class LockedReads {
     if (first.lockDeadlineNanos == 0) {
       first.lockDeadlineNanos = nanoTime.getAsLong() + maxWaitNanos;
     }
-    long claim = shard.leadsOnLoop() ? shard.claimKeys(footprint, false) : NO_CLAIM;
+    // A claim without keys still ends the delay of COMMITs.
+    LockFootprint claimed = isSingleListing(reads.reads) ? new LockFootprint() : footprint;
+    long claim = shard.leadsOnLoop() ? shard.claimKeys(claimed, false) : NO_CLAIM;
     waits.put(
         reads,
         new Wait(
@@ -109,7 +136,9 @@ final class LockedReads {
       return List.of();
     }
     reviewedReleases = locks.releases();
-    return remove(wait -> !locks.blocks(wait.footprint));
+    return remove(wait ->
+        !locks.blocks(wait.footprint)
+            || (isSingleListing(wait.reads) && mayIgnore(wait.reads.iterator().next(), locks)));
   }
 
   List<PausedReads> removeExpired(long nowNanos) {

@@ -115,7 +115,7 @@ final class ReadPass {
         .caller(request.caller)
         .scope(request.scope())
         .usesKeys(request.usesKeys())
-        .ignoresLocks(request.kind == Request.Kind.STALE_READ);
+        .ignoresLocks(LockedReads.mayIgnore(request, machine.locks()));
     if (request.mayBeSlow() && request.command().runsScript()) {
       context.leaderMicros(shard.clock.nowMicros());
     }

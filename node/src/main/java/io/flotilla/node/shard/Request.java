@@ -17,6 +17,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
@@ -110,6 +111,9 @@ public abstract class Request {
 
   /** When its wait for locks ends; 0 if it has not waited. */
   long lockDeadlineNanos;
+
+  /** For a listing, the transactions that held locks in its database when it first could run. */
+  @Nullable List<TransactionId> earlierHolders;
 
   /** Whether it is a read in a batch that may be applied while keys are locked. */
   boolean mayMeetLock;
@@ -368,6 +372,11 @@ public abstract class Request {
    */
   final boolean hasPriority() {
     return step != null && !step.mayWait() && (needsLog() || !inWriteBatch);
+  }
+
+  /** Whether it is a step whose reply no client waits for. */
+  final boolean mayBeDelayed() {
+    return step != null && StepCodec.mayBeDelayed(argv);
   }
 
   /** Makes its next wait for locks count as its first. */

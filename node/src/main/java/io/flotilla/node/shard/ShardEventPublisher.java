@@ -152,6 +152,12 @@ final class ShardEventPublisher implements StateMachineObserver {
     return caches.hasTrackingClients() || notifiesSubscribers();
   }
 
+  /** A subscription that follows a write must not receive its notification. */
+  @Override
+  public boolean publishesWrites() {
+    return caches.hasTrackingClients() || !machine.notificationConfig().letters().isEmpty();
+  }
+
   private boolean notifiesSubscribers() {
     return !machine.notificationConfig().letters().isEmpty() && subscribers.wantsKeyspaceEvents();
   }

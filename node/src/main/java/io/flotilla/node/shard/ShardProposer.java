@@ -51,6 +51,9 @@ import org.jspecify.annotations.Nullable;
  * calls to the log or a loop.
  */
 final class ShardProposer {
+  /** A timer that is at most this late is not worth another one. */
+  private static final long TIMER_TOLERANCE_NANOS = 100_000;
+
   private final ShardReplica shard;
   private final ShardLog log;
   private final ProposalSettings settings;
@@ -89,6 +92,7 @@ final class ShardProposer {
   private long queueEpoch;
 
   private boolean timerArmed;
+  private long timerDueNanos;
   private boolean closed;
 
   /** The ID that paused writes (0 if none), and when the pause expires. */
@@ -260,6 +264,9 @@ final class ShardProposer {
   /** See {@link LockWaits#claim}. */
   long claimKeys(LockFootprint keys, boolean first) {
     synchronized (lock) {
+      if (queue.delayNanos(nanoTime.getAsLong()) > 0) {
+        shard.home.execute(this::propose);
+      }
       return lockWaits.claim(keys, first);
     }
   }
@@ -384,6 +391,11 @@ final class ShardProposer {
       return null;
     }
     long now = nanoTime.getAsLong();
+    long delayNanos = queue.delayNanos(now);
+    if (delayNanos > 0) {
+      armTimer(delayNanos);
+      return null;
+    }
     boolean gated = !window.isPaced() && gate.isGated(now) && queue.hasOnlySmallOpenBatch();
     if (gated ? !gate.mayPropose() : lingers(now)) {
       return null;
@@ -473,13 +485,16 @@ final class ShardProposer {
     propose();
   }
 
+  /** Timers cannot be canceled, so a new one is needed only for an earlier time. */
   private void armTimer(long waitNanos) {
-    if (!timerArmed) {
+    long dueNanos = nanoTime.getAsLong() + waitNanos;
+    if (!timerArmed || dueNanos - timerDueNanos < -TIMER_TOLERANCE_NANOS) {
       timerArmed = true;
+      timerDueNanos = dueNanos;
       shard.home.schedule(
           () -> {
             synchronized (lock) {
-              timerArmed = false;
+              timerArmed &= timerDueNanos != dueNanos;
             }
             propose();
           },

@@ -57,6 +57,9 @@ final class WriteBatch implements Proposal {
   boolean hasReads;
   boolean hasLockWaiters;
 
+  /** Whether a client may be waiting for one of its replies. */
+  boolean isUrgent;
+
   /** The earliest {@link Request#submittedNanos}. */
   long submittedNanos;
 
@@ -133,6 +136,7 @@ final class WriteBatch implements Proposal {
     count++;
     mayNeedReplies |= request.mayNeedReplies;
     hasReads |= request.kind != Request.Kind.WRITE;
+    isUrgent |= !request.mayBeDelayed();
     hasLockWaiters |= request.lockTicket != 0;
     entryBytes += request.entryBytes();
     if (footprint != null) {

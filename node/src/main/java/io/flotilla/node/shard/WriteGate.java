@@ -145,6 +145,9 @@ final class WriteGate {
           return;
         }
         for (int i = 0; i < slice.count; i++) {
+          if (slice.requests[i].mayBeDelayed()) {
+            continue; // No further request follows its reply.
+          }
           ShardStrand strand = slice.requests[i].strand();
           if (strand.atGate == null) {
             strand.atGate =

@@ -10,6 +10,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 import java.util.stream.Stream;
@@ -30,6 +31,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Not thread-safe: guarded by the proposer's lock.
  */
 final class WriteQueue {
+  /** How long steps that no client waits for may wait for other requests to share their entry. */
+  static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
   private final ShardProposer proposer;
   private final ProposalSettings settings;
   private final Backpressure backpressure;
@@ -96,7 +100,7 @@ final class WriteQueue {
     }
     request.queuedNanos = nowNanos;
     batch.add(strand.batcher(), request);
-    if (request.step != TransactionStep.Kind.FORGET) { // No further request follows its reply.
+    if (!request.mayBeDelayed()) { // No further request follows its reply.
       linger.join(strand.inWrites);
     }
   }
@@ -153,6 +157,14 @@ final class WriteQueue {
   /** Whether the first batch is open and small, so that it may wait for the {@link WriteGate}. */
   boolean hasOnlySmallOpenBatch() {
     return full.isEmpty() && openBatch != null && openBatch.isSmall();
+  }
+
+  /** How long the queue may still wait because no client waits for it, or for a lock. */
+  long delayNanos(long nowNanos) {
+    WriteBatch batch = openBatch;
+    return batch == null || batch.isUrgent || !full.isEmpty() || !lockWaits.isEmpty()
+        ? 0
+        : batch.createdNanos + MAX_DELAY_NANOS - nowNanos;
   }
 
   /** How long the first batch should still wait for more requests. */

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.apply.KeyCopy;
 import io.flotilla.statemachine.apply.Workspace;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.coordinator.Placement;
+import io.flotilla.statemachine.coordinator.Resolver;
 import io.flotilla.statemachine.coordinator.Shards;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.Dependencies;
@@ -55,6 +56,10 @@ final class ForwardedShards implements Shards, AutoCloseable {
   /** A replica that takes longer to apply a committed entry is left alone. */
   private static final long MAX_REPLICA_LAG_NANOS = TimeUnit.MILLISECONDS.toNanos(100);
 
+  private static final Response UNAVAILABLE = new Response(List.of(), Failure.UNAVAILABLE);
+  private static final CompletableFuture<Map<GroupId, Long>> NO_COMMITS =
+      CompletableFuture.completedFuture(Map.of());
+
   private final NodeCoordinator node;
   private final StepRun.Caller caller;
 
@@ -67,6 +72,10 @@ final class ForwardedShards implements Shards, AutoCloseable {
   private final Runnable releaseQueue;
   private final Set<ShardId> laggingReplicas = new HashSet<>(0);
   private boolean hasLocked;
+
+  /** See {@link #commits}. */
+  private CompletableFuture<Map<GroupId, Long>> commits = NO_COMMITS;
+
   private long deadlineNanos;
   private long pauseNanos = MIN_PAUSE_NANOS;
 
@@ -113,6 +122,11 @@ final class ForwardedShards implements Shards, AutoCloseable {
     return indexes;
   }
 
+  /** Completes with the log indexes of the COMMITs that it has not waited for. */
+  CompletableFuture<Map<GroupId, Long>> commits() {
+    return commits;
+  }
+
   @Override
   public Placement placement() {
     return new ViewPlacement(node.views.get());
@@ -143,6 +157,29 @@ final class ForwardedShards implements Shards, AutoCloseable {
   }
 
   @Override
+  public void endAfter(TransactionId id, List<Request> requests, boolean hasRecord) {
+    attempts.remove(id);
+    ClusterView view = node.views.get();
+    List<CompletableFuture<Response>> pending = new ArrayList<>(requests.size());
+    for (Request request : requests) {
+      StepRun run = send(view, request);
+      pending.add(
+          run == null
+              ? CompletableFuture.completedFuture(UNAVAILABLE)
+              : run.result().thenApply(ForwardedShards::responseOf));
+    }
+    commits =
+        CompletableFuture.allOf(pending.toArray(CompletableFuture<?>[]::new))
+            .thenApply(unused -> {
+              List<Response> responses = pending.stream().map(CompletableFuture::join).toList();
+              node.attempts.end(id, hasRecord ? Resolver.entriesOf(requests, responses) : null);
+              Map<GroupId, Long> applied = new HashMap<>(4);
+              addIndexes(view, requests, responses, applied);
+              return applied;
+            });
+  }
+
+  @Override
   public List<Response> exchange(List<Request> requests) {
     if (isAbandoned() && requests.getFirst().logged() instanceof TransactionStep.Decide) {
       return List.of(new Response(List.of(), Failure.OVERLOADED)); // The attempt aborts.
@@ -154,12 +191,11 @@ final class ForwardedShards implements Shards, AutoCloseable {
       runs.add(send(view, request));
     }
     List<Response> responses = new ArrayList<>(requests.size());
-    for (int i = 0; i < requests.size(); i++) {
-      Request request = requests.get(i);
-      StepRun run = runs.get(i);
+    for (StepRun run : runs) {
       responses.add(
-          run == null ? new Response(List.of(), Failure.UNAVAILABLE) : receive(view, request, run));
+          run == null ? UNAVAILABLE : responseOf(block(() -> node.runtime.await(run.result()))));
     }
+    addIndexes(view, requests, responses, indexes);
     return responses;
   }
 
@@ -185,11 +221,17 @@ final class ForwardedShards implements Shards, AutoCloseable {
     return StepRun.send(node.forwarder, shard.group(), steps, caller, untilNanos);
   }
 
-  private Response receive(ClusterView view, Request request, StepRun run) {
-    StepRun.Result result = block(() -> node.runtime.await(run.result()));
-    if (result.index() > 0) {
-      indexes.merge(requireNonNull(view.shard(request.shard())).group(), result.index(), Math::max);
+  private static void addIndexes(
+      ClusterView view, List<Request> requests, List<Response> responses, Map<GroupId, Long> to) {
+    for (int i = 0; i < requests.size(); i++) {
+      long index = responses.get(i).index();
+      if (index > 0) {
+        to.merge(requireNonNull(view.shard(requests.get(i).shard())).group(), index, Math::max);
+      }
     }
+  }
+
+  private static Response responseOf(StepRun.Result result) {
     return new Response(
         result.replies(),
         switch (result.failure()) {
@@ -343,7 +385,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   @Override
   public void close() {
     attempts.forEach(id -> node.attempts.end(id, null));
-    memory.release();
+    var unused = commits.whenComplete((applied, failure) -> memory.release());
     waits.forEach(BlockingWait::close);
   }
 

@@ -231,7 +231,8 @@ final class JobRun implements CoordinatedRequest.Observer {
       } else if (to > from && !startsWaiting(each, replied.replies().get(from))) {
         List<CallResult> results =
             IntStream.range(from, to).mapToObj(i -> resultOf(replied, i)).toList();
-        each.callback.accept(new Replied(results, cluster.indexes(), declinesNext));
+        each.callback.accept(
+            new Replied(results, cluster.indexes(), cluster.commits(), declinesNext));
       }
       from = end;
     }

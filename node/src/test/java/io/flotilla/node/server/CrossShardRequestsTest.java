@@ -82,6 +82,20 @@ final class CrossShardRequestsTest {
     client.expect("FLUSHDB", "OK").expect("DBSIZE", "0");
   }
 
+  /** The writer's reply precedes the COMMITs on the shards of b and c. */
+  @Test
+  void commandsWithoutKeysFindAnAcknowledgedWrite() {
+    for (int i = 1; i <= 30; i++) {
+      client.expect("MSET a 1 {b}%d 2 {c}%d 3".formatted(i, i), "OK");
+      int keys = 1 + 2 * i;
+      switch (i % 3) {
+        case 0 -> other.expect("DBSIZE", String.valueOf(keys));
+        case 1 -> other.expect("KEYS {c}" + i, "[\"{c}" + i + "\"]");
+        default -> assertThat(client.call("INFO keyspace")).contains("db0:keys=" + keys + ",");
+      }
+    }
+  }
+
   @Test
   void keysMoveBetweenDatabasesOnDifferentShards() {
     client.expect("MSET a 1 b 2 c 3", "OK");
@@ -288,6 +302,18 @@ final class CrossShardRequestsTest {
     subscriber.expectNext("[\"message\", \"__keyevent@0__:rename_to\", \"c\"]");
     other.expect("MSET a 1 b 3", "OK");
     client.expectNext("push[\"invalidate\", [\"b\"]]");
+  }
+
+  @Test
+  void invalidationOfAnAcknowledgedWritePrecedesTheNextReply() {
+    other.expect("CONFIG SET notify-keyspace-events ", "OK");
+    client.call("HELLO 3");
+    client.expect("CLIENT TRACKING ON", "OK");
+    for (int i = 0; i < 20; i++) {
+      client.call("GET c");
+      other.expect("MSET a 1 c " + i, "OK");
+      client.expect("PING", "push[\"invalidate\", [\"c\"]]").expectNext("PONG");
+    }
   }
 
   @Test

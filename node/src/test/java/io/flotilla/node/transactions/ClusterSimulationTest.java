@@ -292,7 +292,7 @@ final class ClusterSimulationTest {
         .isEmpty();
   }
 
-  private static void simulate(int seeds, Consumer<ClusterSimulation> scenario) {
+  static void simulate(int seeds, Consumer<ClusterSimulation> scenario) {
     simulate(seeds, REQUEST_BYTES, scenario);
   }
 

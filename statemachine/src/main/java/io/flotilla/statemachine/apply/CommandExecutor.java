@@ -742,7 +742,7 @@ final class CommandExecutor {
 
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
-    if (withinScript && locks.mustWait(scope, command, argv)) {
+    if (withinScript && !LockChecks.isListing(command) && locks.mustWait(scope, command, argv)) {
       redirection.redirect();
       // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.
       return new Reply.Elsewhere(Databases.anchorSlot(scope.database()));

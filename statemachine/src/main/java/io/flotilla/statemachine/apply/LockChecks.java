@@ -32,9 +32,9 @@ import org.jspecify.annotations.Nullable;
  *   MULTI                                              for those of its commands, and the watched keys
  *   a script or a SORT pattern, which cannot pause     for its slots, or its whole database
  *   FLUSHDB, FLUSHALL, SWAPDB                          for their databases
- *   KEYS, SCAN, DBSIZE or RANDOMKEY in MULTI           for their database
+ *   a listing, such as KEYS, SCAN or DBSIZE            for its database
  *   LOCK with waits                                    for the locks of other transactions
- *   those listings alone, and all other steps          never
+ *   all other steps                                    never
  * </pre>
  *
  * <p>Confined to the shard loop.
@@ -166,6 +166,11 @@ public final class LockChecks {
     return BulkLoadCommands.find(table, argv, state.featureLevel);
   }
 
+  /** Whether a command reads keys that it does not name. */
+  public static boolean isListing(Command command) {
+    return command.coverage().hasUnnamedKeys() && !command.writes();
+  }
+
   private static boolean usesOneKey(Command command) {
     return command.singleKeyIndex() > 0
         && !(command.body() instanceof Command.Body.Node)
@@ -216,13 +221,7 @@ public final class LockChecks {
     Scope selected = scope;
     for (byte[][] argv : transaction.commands()) {
       if (!DatabaseArguments.isSelect(argv)) {
-        Command command = find(argv);
-        addCommand(footprint, selected, command, argv);
-        if (command != null
-            && command.coverage() == Coverage.DATABASE
-            && state.featureLevel >= FeatureLevel.LISTINGS_WAIT) {
-          footprint.addDatabase(selected.database());
-        }
+        addCommand(footprint, selected, find(argv), argv);
         continue;
       }
       // At the cluster port, an import selects its database with the first command.
@@ -257,7 +256,7 @@ public final class LockChecks {
     }
   }
 
-  private static void addCommand(
+  private void addCommand(
       LockFootprint footprint, Scope scope, @Nullable Command command, byte[][] argv) {
     if (command == null
         || !command.acceptsCount(argv.length)
@@ -271,6 +270,8 @@ public final class LockChecks {
     } else if (command.coverage() == Coverage.ALL_DATABASES && command.writes()) {
       footprint.addAllDatabases();
     } else if (command.coverage().hasUnnamedKeys() && command.writes()) {
+      footprint.addDatabase(database);
+    } else if (isListing(command) && state.featureLevel >= FeatureLevel.LISTINGS_WAIT) {
       footprint.addDatabase(database);
     } else if (hasDestination(command)) {
       footprint.addKey(new DatabaseKey(database, argv[1]));

@@ -93,6 +93,11 @@ public interface StateMachineObserver extends KeyspaceEventListener {
     return false;
   }
 
+  /** Whether a write may cause a keyspace notification or an invalidation. Not replicated. */
+  default boolean publishesWrites() {
+    return false;
+  }
+
   /** Whether the item at this position in its batch counts as an access to its keys. */
   default boolean usesKeys(int position) {
     return true;

@@ -404,6 +404,7 @@ final class TransactionEvaluator {
                   state.version(),
                   lastChange,
                   dueMillis,
+                  executor.observer().publishesWrites(),
                   costlySteps)
               .toReply();
     }

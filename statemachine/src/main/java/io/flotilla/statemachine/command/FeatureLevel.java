@@ -242,7 +242,10 @@ public final class FeatureLevel {
   /** From this level on, a script goes to its coordinator before it is too large to be undone. */
   public static final int EARLY_REDIRECTION = 6;
 
-  /** From this level on, a listing in a transaction waits for the locks of its database. */
+  /**
+   * From this level on, a listing waits for the locks of its database, so a request across shards
+   * can have its reply before its COMMITs.
+   */
   public static final int LISTINGS_WAIT = 6;
 
   /** The newest level that this version supports. */

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.coordinator;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
@@ -16,8 +17,16 @@ import java.util.TreeMap;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** Ends an attempt that holds locks: DECIDE at its home and COMMIT elsewhere, or ABORT. */
+/**
+ * Ends an attempt that holds locks: DECIDE at its home and COMMIT elsewhere, or ABORT.
+ *
+ * <p>The client can have its reply after DECIDE, because every request that could miss the writes
+ * waits for their locks.
+ */
 final class CommitProtocol {
+  /** Larger effects gain little from sharing an entry, and may need several. */
+  private static final long MAX_DELAYED_BYTES = 128 << 10;
+
   private final Shards shards;
   private final Participant home;
   private final Collection<Participant> participants;
@@ -25,6 +34,9 @@ final class CommitProtocol {
 
   /** The applied COMMITs, once the commit record can be dropped. */
   private @Nullable Dependencies commits;
+
+  /** Whether the attempt ends after COMMITs that are still in flight. */
+  private boolean endsLater;
 
   /** The participants are a view, which grows with the attempt. */
   CommitProtocol(
@@ -43,14 +55,31 @@ final class CommitProtocol {
       return false;
     }
     shards.count(Shards.Event.COMMIT);
-    // A shard that misses its COMMIT keeps the keys locked, so the client can have its reply
-    // anyway.
-    Dependencies applied =
+    boolean repliesFirst = repliesBeforeCommits(decide);
+    List<Shards.Request> requests =
         release(shard ->
             new TransactionStep.Commit(
-                decide.id(), decide.others().getOrDefault(shard, Effects.NONE), decided));
-    commits = decide.others().isEmpty() ? null : applied;
+                id, decide.others().getOrDefault(shard, Effects.NONE), decided, repliesFirst));
+    if (repliesFirst && !requests.isEmpty()) {
+      shards.endAfter(id, requests, !decide.others().isEmpty());
+      endsLater = true;
+    } else {
+      // A shard that misses its COMMIT keeps the keys locked, so the client has its reply anyway.
+      Dependencies applied = Resolver.applyAll(shards, requests);
+      commits = decide.others().isEmpty() ? null : applied;
+    }
     return true;
+  }
+
+  /** Notifications, invalidations and the replies of blocked clients precede the writer's reply. */
+  private boolean repliesBeforeCommits(TransactionStep.Decide decide) {
+    return shards.placement().featureLevel() >= FeatureLevel.LISTINGS_WAIT
+        && !shards.hasFullMemory()
+        && decide.others().values().stream().mapToLong(each -> each.bytes().length).sum()
+            <= MAX_DELAYED_BYTES
+        && participants.stream()
+            .filter(each -> decide.others().containsKey(each.shard))
+            .noneMatch(each -> each.hasObservers || each.lockedDatabases != 0);
   }
 
   private TransactionStep.Decide decision(TransactionId id) {
@@ -90,8 +119,8 @@ final class CommitProtocol {
     return Dependencies.on(home.shard, response.index());
   }
 
-  /** Sends the step that unlocks to every shard with locks. See {@link Resolver#applyAll}. */
-  private @Nullable Dependencies release(Function<ShardId, TransactionStep> step) {
+  /** Returns the step that unlocks for every shard with locks. */
+  private List<Shards.Request> release(Function<ShardId, TransactionStep> step) {
     List<Shards.Request> requests = new ArrayList<>();
     for (Participant each : participants) {
       if (each.holdsLocks) {
@@ -99,13 +128,16 @@ final class CommitProtocol {
         requests.add(new Shards.Request(each.shard, step.apply(each.shard), null));
       }
     }
-    return Resolver.applyAll(shards, requests);
+    return requests;
   }
 
   /** Aborts the attempt unless it has committed or may have. */
   void end(TransactionId id) {
+    if (endsLater) {
+      return;
+    }
     try {
-      release(shard -> new TransactionStep.Abort(id));
+      Resolver.applyAll(shards, release(shard -> new TransactionStep.Abort(id)));
     } finally {
       shards.end(id, commits);
     }

@@ -64,6 +64,9 @@ final class Participant {
    */
   boolean holdsLocks;
 
+  /** Whether its writes can reach a client that sends no request: by blocking or as a push. */
+  boolean hasObservers;
+
   /** The size of the predicted replies in its queue. */
   long predictedBytes;
 
@@ -107,6 +110,7 @@ final class Participant {
   void locked(StepResult.Locked locked, long index) {
     assert needsLock : "shard " + shard + " has granted a lock that was not requested";
     holdsLocks = true;
+    hasObservers |= !locked.awaited().isEmpty();
     needsLock = false;
     if ((unlockedDatabases >> Databases.FIRST & 1) != 0) {
       lockedSlots = locked.servedSlots();

@@ -115,7 +115,12 @@ public final class Resolver {
 
   /** Sends a step to each shard. Returns their entries, or null unless all have been applied. */
   static @Nullable Dependencies applyAll(Shards shards, List<Shards.Request> requests) {
-    List<Shards.Response> responses = requests.isEmpty() ? List.of() : shards.exchange(requests);
+    return entriesOf(requests, requests.isEmpty() ? List.of() : shards.exchange(requests));
+  }
+
+  /** The entries of these steps; null unless all have been applied. */
+  public static @Nullable Dependencies entriesOf(
+      List<Shards.Request> requests, List<Shards.Response> responses) {
     SortedMap<ShardId, Long> indexes = new TreeMap<>();
     for (int i = 0; i < responses.size(); i++) {
       Shards.Response response = responses.get(i);

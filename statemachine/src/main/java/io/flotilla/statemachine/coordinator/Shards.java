@@ -74,6 +74,14 @@ public interface Shards {
   void end(TransactionId id, @Nullable Dependencies commits);
 
   /**
+   * Sends an attempt's COMMITs, and returns at once. The attempt ends when they have responses, and
+   * keeps the request's memory until then.
+   *
+   * @param hasRecord whether its home has a commit record, which must then be dropped
+   */
+  void endAfter(TransactionId id, List<Request> commits, boolean hasRecord);
+
+  /**
    * Sends the requests in parallel, again after a failover, and waits for all responses, which are
    * in the same order. LOCK and EVALUATE give up at the deadline; the other steps have one of their
    * own.

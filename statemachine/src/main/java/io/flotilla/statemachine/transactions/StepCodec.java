@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
  *     LOCK        id flags:u8 count key* count (key token:signed)* [databases]
  *                 flags: 1 whole shard, 2 waits, 4 avoids blocked clients, 8 may grow, 16 yields
  *     DECIDE      id count shard* [after]  effects: the home's, then those of each shard
- *     COMMIT      id [after]               effects: one
+ *     COMMIT      id [after]               effects: one, and an empty one if it may be delayed
  *     ABORT       id
  *     RESOLVE     id shard
  *     FORGET      count id* [after]
@@ -112,6 +112,12 @@ public final class StepCodec {
     return kindOf(argv) == Kind.EVALUATE && argv[1][1] == 0;
   }
 
+  /** Whether it is a step whose reply no client waits for. */
+  public static boolean mayBeDelayed(byte[][] argv) {
+    Kind kind = kindOf(argv);
+    return kind == Kind.FORGET || (kind == Kind.COMMIT && argv.length > 3);
+  }
+
   /** Encodes a step. Effects are not copied. */
   public static byte[][] encode(TransactionStep step) {
     ByteSink sink = new ByteSink(128).u8(KINDS.indexOf(step.kind()));
@@ -142,6 +148,9 @@ public final class StepCodec {
       case TransactionStep.Commit commit -> {
         write(commit.id(), sink);
         effects.add(commit.effects());
+        if (commit.mayBeDelayed()) {
+          effects.add(Effects.NONE);
+        }
       }
       case TransactionStep.Abort abort -> write(abort.id(), sink);
       case TransactionStep.Resolve resolve ->
@@ -187,7 +196,9 @@ public final class StepCodec {
             .forEach(shard -> others.put(shard, new Effects(argv[3 + others.size()])));
         yield new TransactionStep.Decide(id, new Effects(argv[2]), others, after(source));
       }
-      case COMMIT -> new TransactionStep.Commit(id(source), new Effects(argv[2]), after(source));
+      case COMMIT ->
+          new TransactionStep.Commit(
+              id(source), new Effects(argv[2]), after(source), mayBeDelayed(argv));
       case ABORT -> new TransactionStep.Abort(id(source));
       case RESOLVE -> new TransactionStep.Resolve(id(source), shard(source));
       case FORGET -> new TransactionStep.Forget(list(source, () -> id(source)), after(source));

@@ -65,6 +65,7 @@ public sealed interface StepResult {
    * @param version the shard's version; -1 from a leader of version 0.3.0
    * @param lastChange a version after which no key of an {@link Operation.Version} has changed
    * @param dueMillis the first expiration among those keys
+   * @param hasObservers whether the leader turns writes into notifications or invalidations
    * @param costlySteps the steps of the operations that took many, by their positions
    */
   record Evaluated(
@@ -75,11 +76,12 @@ public sealed interface StepResult {
       long version,
       long lastChange,
       long dueMillis,
+      boolean hasObservers,
       SortedMap<Integer, Long> costlySteps)
       implements StepResult {
     @Override
     public Reply toReply() {
-      List<Reply> fields = new ArrayList<>(7 + 2 * costlySteps.size());
+      List<Reply> fields = new ArrayList<>(8 + 2 * costlySteps.size());
       fields.add(Reply.integer(timeMillis));
       fields.add(Reply.integer(steps));
       fields.add(Reply.array(replies));
@@ -87,6 +89,7 @@ public sealed interface StepResult {
       fields.add(Reply.integer(version));
       fields.add(Reply.integer(lastChange));
       fields.add(Reply.integer(dueMillis));
+      fields.add(Reply.yesNo(hasObservers));
       costlySteps.forEach((position, count) -> {
         fields.add(Reply.integer(position));
         fields.add(Reply.integer(count));
@@ -97,7 +100,7 @@ public sealed interface StepResult {
     private static Evaluated of(List<? extends Reply> fields, Reply.Array replies) {
       boolean hasVersions = fields.size() > 4;
       SortedMap<Integer, Long> costlySteps = new TreeMap<>();
-      for (int i = 7; i < fields.size(); i += 2) {
+      for (int i = 8; i < fields.size(); i += 2) {
         costlySteps.put((int) integer(fields.get(i)), integer(fields.get(i + 1)));
       }
       return new Evaluated(
@@ -108,6 +111,7 @@ public sealed interface StepResult {
           hasVersions ? integer(fields.get(4)) : -1,
           hasVersions ? integer(fields.get(5)) : Long.MAX_VALUE,
           hasVersions ? integer(fields.get(6)) : 0,
+          !hasVersions || Reply.ONE.equals(fields.get(7)),
           costlySteps);
     }
   }

@@ -141,8 +141,15 @@ public sealed interface TransactionStep {
    * Replays the effects and unlocks. Does nothing without the transaction's locks.
    *
    * @param after the DECIDE
+   * @param mayBeDelayed whether no client waits for its reply, so that it can share a later entry
    */
-  record Commit(TransactionId id, Effects effects, Dependencies after) implements TransactionStep {
+  record Commit(TransactionId id, Effects effects, Dependencies after, boolean mayBeDelayed)
+      implements TransactionStep {
+    /** A step that is logged at once. */
+    public Commit(TransactionId id, Effects effects, Dependencies after) {
+      this(id, effects, after, false);
+    }
+
     /** A step without dependencies. */
     public Commit(TransactionId id, Effects effects) {
       this(id, effects, Dependencies.NONE);

@@ -74,10 +74,12 @@ final class LockChecksTest {
           2 | FLUSHALL                             | true
           2 | SWAPDB 3 1                           | true
           0 | SWAPDB 2 3                           | false
-          0 | KEYS *                               | false
-          0 | SCAN 0                               | false
-          0 | DBSIZE                               | false
-          0 | RANDOMKEY                            | false
+          0 | KEYS *                               | true
+          0 | SCAN 0                               | true
+          0 | DBSIZE                               | true
+          0 | RANDOMKEY                            | true
+          2 | DBSIZE                               | false
+          0 | EVAL return(redis.call('dbsize')) 0  | false
           0 | GET {a}locked extra                  | false
           """)
   void commandWaitsOnlyForTheLocksThatItMayMeet(int database, String line, boolean waits) {
@@ -85,6 +87,14 @@ final class LockChecksTest {
     lock(key(0, "{a}locked"), key(1, "one"));
     assertThat(shard.batch(shard.forwarded(database, line))[0] instanceof Reply.Deferred)
         .isEqualTo(waits);
+  }
+
+  @Test
+  void listingInTheLogOfAnEarlierLevelDoesNotWait() {
+    shard = new PlainShard();
+    shard.apply(new LogEntry.Raise(shard.nowMillis, FeatureLevel.LISTINGS_WAIT - 1));
+    lock("a");
+    assertThat(shard.run(0, "DBSIZE")).isEqualTo("0");
   }
 
   @Test
@@ -197,11 +207,11 @@ final class LockChecksTest {
                 new TransactionStep.Lock(
                     nextId(), List.of(), List.of(), true, false, false, false))));
     shard.nowMillis += 10;
-    for (String line : List.of("SET any v", "EVAL return(1) 0", "FLUSHDB")) {
+    for (String line : List.of("SET any v", "EVAL return(1) 0", "FLUSHDB", "DBSIZE")) {
       assertThat(shown(shard.forwarded(0, line), shard.forwarded(3, line)))
           .containsOnly("deferred");
     }
-    assertThat(shard.run(0, "DBSIZE")).isEqualTo("1");
+    assertThat(shard.machine.keys()).isEqualTo(1);
     assertThat(shard.machine.due(shard.nowMillis, 10)).isEmpty();
   }
 

@@ -152,6 +152,24 @@ final class SimulatedClient implements Shards {
   }
 
   @Override
+  public void endAfter(TransactionId id, List<Request> commits, boolean hasRecord) {
+    Response[] responses = new Response[commits.size()];
+    int[] missing = {commits.size()};
+    for (int i = 0; i < commits.size() && !killed; i++) {
+      int position = i;
+      cluster.send(
+          this,
+          commits.get(i),
+          response -> {
+            responses[position] = response;
+            if (--missing[0] == 0 && hasRecord) {
+              end(id, Resolver.entriesOf(commits, List.of(responses)));
+            }
+          });
+    }
+  }
+
+  @Override
   public Placement placement() {
     return cluster;
   }

@@ -67,6 +67,9 @@ final class StepCodecTest {
         new TransactionStep.Decide(ID, Effects.NONE, new TreeMap<>(Map.of(OTHER, effects))),
         "01<home>040501<other>  " + call);
     assertEncoding(new TransactionStep.Commit(ID, effects), "02<home>0405 " + call);
+    assertEncoding(
+        new TransactionStep.Commit(ID, effects, Dependencies.NONE, true),
+        "02<home>0405 " + call + " ");
     Dependencies after = Dependencies.on(OTHER, 9).and(Dependencies.on(HOME, 128));
     assertEncoding(
         new TransactionStep.Decide(ID, Effects.NONE, new TreeMap<>(), after),
