@@ -3,7 +3,6 @@ package io.flotilla.search;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
-import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.schema.IndexDefinition;
@@ -137,12 +136,22 @@ final class CostlyRequestsTest {
   @Test
   void deepestQueryIsCheap() {
     String query = "word7";
-    for (int depth = 0; depth < SearchLimit.DEPTH.max() / 2; depth++) {
+    for (int depth = 0; depth < 256 / 2; depth++) {
       query = "-(q | x " + query + ")" + (depth % 8 == 0 ? "=>{$weight: 1e300}" : "");
     }
     shards.limits = new RequestLimits(new AtomicLong()::incrementAndGet, 2000, bytes -> {});
     assertThat(shards.call("FT.SEARCH i ? NOCONTENT DIALECT 2", query))
         .containsExactly("2", "7", "long");
+  }
+
+  @Test
+  void queryBuildersMayEncloseEachOperatorInParentheses() {
+    shards.limits = SimulatedShards.UNLIMITED;
+    String query = "@t:{tag0}";
+    for (int i = 1; i < 250; i++) {
+      query = "(" + query + " | @t:{tag" + i + "})";
+    }
+    assertThat(shards.call("FT.SEARCH i ? LIMIT 0 0 DIALECT 2", query)).containsExactly("250");
   }
 
   private static void assertTimesOut(String template, Object... values) {

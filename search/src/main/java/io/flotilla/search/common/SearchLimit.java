@@ -10,8 +10,10 @@ public enum SearchLimit {
   NEIGHBORS(10_000, "nearest neighbors"),
   QUERY_BYTES(1 << 20, "bytes in a query or expression"),
   PARAMETER_BYTES(1 << 20, "bytes in all uses of parameters"),
-  /** Bounds all recursion. */
+  /** Bounds the recursion of expressions. */
   DEPTH(64, "levels of nesting"),
+  /** Query builders add a level for each operator. */
+  QUERY_DEPTH(256, "levels of nesting"),
   TERMS(10_000, "terms in a query or expression"),
   /** Matching a phrase against one document cannot be interrupted. */
   PHRASE_WORDS(256, "words in a phrase"),

@@ -135,7 +135,12 @@ public final class TextCursor {
 
   /** Parses one more level of nesting. */
   public <T> T nested(Supplier<T> parser) {
-    SearchLimit.DEPTH.check(++depth);
+    return nested(SearchLimit.DEPTH, parser);
+  }
+
+  /** The same within another limit. */
+  public <T> T nested(SearchLimit limit, Supplier<T> parser) {
+    limit.check(++depth);
     T result = parser.get();
     depth--;
     return result;

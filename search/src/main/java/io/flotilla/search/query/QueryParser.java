@@ -1,5 +1,6 @@
 package io.flotilla.search.query;
 
+import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.document.Layout;
 import io.flotilla.search.match.Clause;
@@ -73,15 +74,15 @@ public final class QueryParser {
 
   private Clause operand(Scope scope) {
     int next = peek();
-    if (next != '-' && next != '~' && next != '@') {
+    if ((next != '-' && next != '~' && next != '@') || text.isAtNegativeNumber()) {
       return withAttributes(atom(scope));
     }
     in.next();
     if (next == '@') {
-      return in.nested(this::fieldOperand);
+      return in.nested(SearchLimit.QUERY_DEPTH, this::fieldOperand);
     }
     in.countTerm();
-    Clause inner = in.nested(() -> operand(scope));
+    Clause inner = in.nested(SearchLimit.QUERY_DEPTH, () -> operand(scope));
     return next == '-' ? inner.negated() : inner.optional();
   }
 
@@ -113,7 +114,7 @@ public final class QueryParser {
 
   private Clause atom(Scope scope) {
     if (in.accept("(")) {
-      Clause group = in.nested(() -> group(scope));
+      Clause group = in.nested(SearchLimit.QUERY_DEPTH, () -> group(scope));
       in.expect(")");
       return group;
     }
@@ -138,7 +139,7 @@ public final class QueryParser {
     List<Clause> words = new ArrayList<>();
     do {
       words.add(text.parse(scope));
-    } while (joinsWords && TextParser.startsWord(peek()));
+    } while (joinsWords && (TextParser.startsWord(peek()) || text.isAtNegativeNumber()));
     return Clause.and(words);
   }
 

@@ -14,7 +14,7 @@ import java.util.function.Function;
  * The fields that a part of a query searches.
  *
  * @param isNamed whether the query names them
- * @param isStrict whether a field that cannot be searched is an error, instead of matching nothing
+ * @param isStrict whether a field of another type is an error, instead of matching nothing
  */
 record Scope(Collection<FieldDefinition> fields, boolean isNamed, boolean isStrict) {
   /** Reads the name of a field after its {@code @}. */
@@ -52,7 +52,7 @@ record Scope(Collection<FieldDefinition> fields, boolean isNamed, boolean isStri
 
   private void check(FieldType type) {
     for (FieldDefinition field : fields) {
-      if (isStrict && !isSearchable(field, type)) {
+      if (isStrict && field.type() != type) {
         throw new CommandException(
             "Syntax error: "
                 + SearchErrors.quoted(field.name())

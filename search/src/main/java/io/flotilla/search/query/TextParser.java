@@ -13,6 +13,7 @@ import io.flotilla.search.schema.FieldFlag;
 import io.flotilla.search.schema.FieldType;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** Parses the terms that search TEXT fields: words, phrases, patterns and fuzzy words. */
 record TextParser(TextCursor in, QueryOptions options) {
@@ -23,6 +24,18 @@ record TextParser(TextCursor in, QueryOptions options) {
     return c == '\\' || c == '$' || TextCursor.isWordCharacter(c);
   }
 
+  /** Whether a minus sign and a whole word of digits follow, which is no negation. */
+  boolean isAtNegativeNumber() {
+    if (in.peek() != '-') {
+      return false;
+    }
+    int end = 1;
+    while (in.ahead(end) >= '0' && in.ahead(end) <= '9') {
+      end++;
+    }
+    return end > 1 && !startsWord(in.ahead(end)) && in.ahead(end) != '*';
+  }
+
   Clause parse(Scope scope) {
     in.countTerm();
     if (in.isAt("w'") && !options.isDialect1()) {
@@ -31,6 +44,7 @@ record TextParser(TextCursor in, QueryOptions options) {
     return switch (in.peek()) {
       case '"', '\'' -> phrase(scope);
       case '%' -> fuzzy(scope);
+      case '-' -> negativeNumber(scope);
       default -> wordOrAffix(scope);
     };
   }
@@ -58,6 +72,16 @@ record TextParser(TextCursor in, QueryOptions options) {
     String stem = options.stem(word);
     Clause clause = scope.any(FieldType.TEXT, field -> FieldClauses.word(field, word, stem));
     return isLiteral && options.stopWords().contains(word) ? Clause.OMITTED : clause;
+  }
+
+  /** A document's word keeps the sign only if that is escaped. */
+  private Clause negativeNumber(Scope scope) {
+    in.next();
+    String digits = word();
+    return Clause.or(
+        Stream.of(digits, "-" + digits)
+            .map(word -> scope.any(FieldType.TEXT, field -> FieldClauses.word(field, word, null)))
+            .toList());
   }
 
   private Clause phrase(Scope scope) {
