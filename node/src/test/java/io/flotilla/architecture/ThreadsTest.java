@@ -56,7 +56,7 @@ final class ThreadsTest {
           entry("WorkQueue", "its own limit"),
           entry("SystemRuntime", "one for each request that holds CoordinatorMemory"),
           entry("NettyConnection", "one for each huge argument that the memory pool has admitted"),
-          entry("IndexerThread", "a few for each replica"),
+          entry("IndexerThreads", "a few; at most one step for each index"),
           entry("IndexResources", "a few; less than one task for each segment"),
           entry("StorageUsage", "one survey at a time"),
           entry("FaultMonitor", "one log line at a time"),

@@ -31,6 +31,15 @@ final class IndexedValuesTest {
         "FT.SEARCH i ? PARAMS 2 p ? RETURN 1 d", "*=>[KNN " + count + " @v $p AS d]", vector);
   }
 
+  @Test
+  void longTextIsIndexedToItsEnd() {
+    shards.call("FT.CREATE i SCHEMA x TEXT");
+    shards.call("HSET a x ?", "boats ".repeat(500_001) + "last word");
+
+    assertThat(shards.call("FT.SEARCH i ? NOCONTENT", "boat \"last word\""))
+        .containsExactly("1", "a");
+  }
+
   @ParameterizedTest
   @ValueSource(booleans = {false, true})
   void nearestOfSeveralVectorsCounts(boolean flushes) {

@@ -1,8 +1,11 @@
 package io.flotilla.search;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.search.index.DocumentCostException;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.IndexView;
@@ -108,21 +111,45 @@ final class LuceneIndexTest {
   }
 
   @Test
-  void openSegmentsAreCountedAndMergedAboveTheLimit() throws IOException {
+  void openSegmentsAreCountedUntilTheIndexIsEvicted() throws IOException {
     close();
     AtomicLong used = new AtomicLong();
     resources =
-        new IndexResources(new IndexingHeap(64 << 20, () -> 0, used::addAndGet), () -> false);
+        new IndexResources(
+            new IndexingHeap(64 << 20, () -> 0, used::addAndGet, IndexingHeap.of(0).leases()),
+            () -> false);
     open();
-    for (int i = 0; i < 30; i++) {
-      put("k" + i, "t", "x");
-      long segments = segments(leaf -> true);
-      assertThat(segments).isBetween(1L, 2L);
-      assertThat(used.get()).isGreaterThan(segments * IndexResources.segmentBytes(1));
-    }
-    assertThat(search("FT.SEARCH i * LIMIT 0 0")).containsExactly("30");
-    index.abort();
+    put("a", "t", "x");
+    put("invalid", "n", "x");
+    assertThat(used.get()).isGreaterThan(2 * 8192);
+    assertThat(resources.areTooManyOpen()).isTrue();
+    LuceneIndex.Evicted evicted = requireNonNull(index.closeIfIdle());
     assertThat(used).hasValue(0);
+    assertThat(resources.areTooManyOpen()).isFalse();
+
+    index = evicted.open();
+    assertThat(search("FT.SEARCH i * NOCONTENT")).containsExactly("1", "a");
+    assertThat(index.stats().failures()).isOne();
+    put("b", "t", "x");
+    index.close();
+    open();
+    assertThat(index.stats().documents()).isEqualTo(2);
+    index.close();
+    IOUtils.rm(directory.resolve("index"));
+    assertThatThrownBy(evicted::open).isInstanceOf(IOException.class);
+  }
+
+  @Test
+  void segmentIsOneMappedFileWhateverItsFields() throws IOException {
+    redefine(
+        "SCHEMA"
+            + IntStream.range(0, 64)
+                .mapToObj(" v AS v%d VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2"::formatted)
+                .collect(Collectors.joining()));
+    put("a", "v", "x");
+    index.close();
+    assertThat(FSDirectory.listAll(directory.resolve("index")))
+        .containsExactly("_0.cfe", "_0.cfs", "_0.si", "segments_1");
   }
 
   @Test
@@ -255,7 +282,7 @@ final class LuceneIndexTest {
   @Test
   void failuresAreCountedWhileTheirKeysAreInvalid() throws IOException {
     put("number", "n", "one");
-    put("words", "x", "x ".repeat(500_001));
+    put("words", "n", "two words");
     put("other", "n", "");
     maintain(1);
     assertThat(index.stats())
@@ -270,18 +297,34 @@ final class LuceneIndexTest {
   }
 
   @Test
-  void valueThatIsTooLargeForTheHeapIsIndexedOnceTheHeapHasGrown() throws IOException {
-    for (int mebibytes : List.of(2, 8)) {
-      index.close();
-      resources.close();
-      resources = new IndexResources(IndexingHeap.of((long) mebibytes << 20), mergesPaused::get);
-      open();
-      put("bytes", "other", "x".repeat(2 << 20));
-      put("words", "x", "x ".repeat(50_000));
-      maintain(1);
-      assertThat(List.of(index.stats().documents(), index.stats().failures()))
-          .isEqualTo(mebibytes == 2 ? List.of(0L, 2L) : List.of(2L, 0L));
-    }
+  void largeValuesAreIndexedWhateverTheSizeOfTheBuffers() throws IOException {
+    close();
+    resources = new IndexResources(IndexingHeap.of(2 << 20), mergesPaused::get);
+    open();
+    put("bytes", "t", "x", "other", "x".repeat(17 << 20));
+    put("words", "t", "x", "x", "x ".repeat(50_000));
+    put("tags", "t", "x,".repeat(50_000));
+    assertThat(search("FT.SEARCH i @t:{x} NOCONTENT"))
+        .containsExactly("3", "bytes", "tags", "words");
+  }
+
+  @Test
+  void distinctWordsReserveMoreMemoryThanRepeatedOnes() throws IOException {
+    close();
+    AtomicLong held = new AtomicLong();
+    IndexingHeap.Lease lease =
+        new IndexingHeap.Lease(more -> held.addAndGet(more) < 20 << 20, () -> held.set(0));
+    resources =
+        new IndexResources(
+            new IndexingHeap(1 << 20, () -> 1 << 20, delta -> {}, () -> lease), () -> false);
+    open();
+    put("a", "x", "w123456 ".repeat(200_000));
+    String distinct =
+        IntStream.range(100_000, 300_000).mapToObj(i -> "w" + i).collect(Collectors.joining(" "));
+    assertThatThrownBy(() -> put("a", "x", distinct)).isInstanceOf(DocumentCostException.class);
+
+    assertThat(held).hasValue(0);
+    assertThat(search("FT.SEARCH i w123456 NOCONTENT")).containsExactly("1", "a");
   }
 
   @Test

@@ -14,7 +14,7 @@ public enum HeapShare {
   /** Ratis's index of the entries that are retained for followers. */
   FOLLOWER_INDEX(Scope.NODE, 32),
 
-  /** The most that search indexing takes from the pool. It determines the largest document. */
+  /** The most that the buffers of search indexes take from the pool. Open indexes take as much. */
   SEARCH_INDEXING(Scope.ITEM, 16),
 
   /** A client's request or transaction. */

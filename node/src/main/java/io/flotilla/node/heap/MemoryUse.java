@@ -79,6 +79,9 @@ public enum MemoryUse {
   /** The buffers and caches of search indexes. */
   INDEXING(Kind.CLIENT),
 
+  /** The large documents that search indexes are adding or merging. */
+  LARGE_DOCUMENTS(Kind.CLIENT),
+
   /** The results and cursors of searches. */
   SEARCH(Kind.STATE),
 

@@ -9,7 +9,6 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.clusterwide.MultiStepChange;
-import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.CommandRunner;
@@ -17,9 +16,7 @@ import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.KeyDeletion;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
-import io.flotilla.node.session.SessionContext;
 import io.flotilla.proto.metadata.SearchIndex;
-import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -68,8 +65,6 @@ final class IndexCommands {
                       .summary("Adds an alias to an index, or moves it from another one.")
                       .flags(WRITE),
                   spec("FT.ALIASDEL alias").summary("Deletes an alias.").flags(WRITE))));
-
-  private static final int MAX_HEAP_FRACTION = 3;
 
   private static final String UNKNOWN_INDEX = "Unknown index name";
 
@@ -165,27 +160,8 @@ final class IndexCommands {
         throw new CommandException("Index already exists");
       }
       set.define(index);
-      checkHeap(set, call.session().context());
     });
     return Reply.OK;
-  }
-
-  /** Each replica keeps a segment of each index open, and two while it is written. */
-  private static void checkHeap(IndexSet set, SessionContext context) {
-    ClusterView view = context.router().table().view();
-    long bytes =
-        set.all().stream()
-            .mapToLong(each ->
-                IndexResources.segmentBytes(IndexSet.parse(each).definition().fields().size()))
-            .sum();
-    long replicas =
-        view.shards().stream()
-            .filter(shard -> shard.replicas().contains(context.router().table().self()))
-            .count();
-    if (2 * bytes * replicas > context.pool().heapBytes() / MAX_HEAP_FRACTION) {
-      throw new CommandException(
-          "OOM The fields of all indexes need more than a third of the heap (-Xmx)");
-    }
   }
 
   /** redis-py sends an empty argument in place of a missing option. */

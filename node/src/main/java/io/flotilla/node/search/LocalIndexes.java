@@ -5,14 +5,13 @@ import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
-import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.replica.IndexStatus;
-import io.flotilla.search.replica.IndexerMemory;
 import io.flotilla.search.replica.ReplicaIndex;
 import io.flotilla.search.replica.ShardIndexer;
 import java.io.IOException;
@@ -46,13 +45,12 @@ public final class LocalIndexes implements AutoCloseable {
   private final DataDirectory directory;
   private final DiskGuard disk;
 
-  /** For Lucene and for the indexers each. Together they leave half of the limit to results. */
+  /** For Lucene and for the indexers each. Open indexes may take the other half of the limit. */
   private final IndexingHeap heap;
 
-  private final IndexerMemory memory;
-  private final Map<GroupId, IndexerThread> threads = new ConcurrentHashMap<>();
+  private final Map<GroupId, IndexedReplica> replicas = new ConcurrentHashMap<>();
 
-  private @Nullable IndexResources resources;
+  private @Nullable IndexerThreads threads;
   private boolean closed;
 
   LocalIndexes(IndexCatalog catalog, LocalShards shards, DataDirectory directory, DiskGuard disk) {
@@ -65,8 +63,12 @@ public final class LocalIndexes implements AutoCloseable {
         new IndexingHeap(
             shards.heap().bytes(HeapShare.SEARCH_INDEXING) / 2,
             () -> pool.limitBytes(MemoryUse.INDEXING) / 4,
-            pool.open(MemoryUse.INDEXING)::add);
-    this.memory = new IndexerMemory(heap);
+            pool.open(MemoryUse.INDEXING)::add,
+            () -> lease(pool.open(MemoryUse.LARGE_DOCUMENTS)));
+  }
+
+  private static IndexingHeap.Lease lease(Reservation reservation) {
+    return new IndexingHeap.Lease(reservation::tryAdd, reservation::close);
   }
 
   /** Follows the current replicas and definitions. Does no I/O. */
@@ -74,49 +76,48 @@ public final class LocalIndexes implements AutoCloseable {
     if (closed) {
       return;
     }
-    threads.values().stream().filter(each -> !isOpen(each.replica)).forEach(IndexerThread::stop);
-    threads.values().removeIf(each -> each.awaitStopped(Duration.ZERO));
+    replicas.values().stream()
+        .filter(each -> !isOpen(each.replica))
+        .forEach(each -> each.indexer.startClosing());
+    replicas.values().removeIf(each -> each.indexer.awaitClosed(Duration.ZERO));
 
     IndexCatalog.Contents contents = catalog.current();
     for (ShardReplica replica : shards.shards()) {
       // Comparing an index with a keyspace that replays its log would delete and redo its
       // documents.
       if (replica.hasCaughtUp() && !contents.indexes().isEmpty()) {
-        threads.computeIfAbsent(replica.group(), group -> start(replica));
+        replicas.computeIfAbsent(replica.group(), group -> start(replica));
       }
     }
-    threads.values().forEach(each -> each.indexer.define(contents.definitions()));
+    replicas.values().forEach(each -> each.indexer.define(contents.definitions()));
   }
 
   private boolean isOpen(ShardReplica replica) {
     return replica.equals(shards.shard(replica.group()));
   }
 
-  private IndexerThread start(ShardReplica replica) {
-    if (resources == null) {
-      resources = new IndexResources(heap, disk::isNearlyLow);
+  private IndexedReplica start(ShardReplica replica) {
+    if (threads == null) {
+      threads = new IndexerThreads(heap, disk::isNearlyLow);
     }
-    IndexerThread thread =
-        new IndexerThread(replica, pathOf(replica.group()), disk, resources, memory);
-    thread.start();
-    return thread;
+    return new IndexedReplica(replica, pathOf(replica.group()), disk, threads.scheduler);
   }
 
   private Path pathOf(GroupId group) {
     return directory.search().resolve(group.uuid().toString());
   }
 
-  /** The thread of a replica that should have this index; null if it is not running yet. */
-  @Nullable IndexerThread threadOf(GroupId group, long indexId) {
+  /** A replica's part of an index that the metadata has; null if the replica is not ready. */
+  @Nullable ReplicaIndex indexOf(GroupId group, long indexId) {
     if (find(group, indexId) == null) {
       update();
     }
-    return threads.get(group);
+    return find(group, indexId);
   }
 
   private @Nullable ReplicaIndex find(GroupId group, long indexId) {
-    IndexerThread thread = threads.get(group);
-    return thread == null ? null : thread.indexer.index(indexId);
+    IndexedReplica local = replicas.get(group);
+    return local == null ? null : local.indexer.index(indexId);
   }
 
   private IndexStatus statusOf(ShardReplica replica, Index index) {
@@ -159,7 +160,7 @@ public final class LocalIndexes implements AutoCloseable {
 
   /** See {@link ShardIndexer#scrub}. */
   public void scrub(Opener opener) {
-    threads.values().forEach(each -> each.indexer.scrub(opener::open));
+    replicas.values().forEach(each -> each.indexer.scrub(opener::open));
   }
 
   /** Deletes the files of removed replicas, and of indexes dropped while the node was down. */
@@ -168,11 +169,10 @@ public final class LocalIndexes implements AutoCloseable {
     try {
       for (Path shard : children(directory.search())) {
         boolean isHeld =
-            Stream.concat(directory.groups().keySet().stream(), threads.keySet().stream())
+            Stream.concat(directory.groups().keySet().stream(), replicas.keySet().stream())
                 .anyMatch(group -> pathOf(group).equals(shard));
         for (Path path : isHeld ? children(shard) : List.of(shard)) {
-          boolean isOpen = threads.values().stream().anyMatch(each -> each.indexer.uses(path));
-          if (!isHeld || (!isOpen && isDropped(path.getFileName().toString(), contents))) {
+          if (!isHeld || (isDropped(path.getFileName().toString(), contents) && !isUsed(path))) {
             ShardIndexer.deleteFiles(path);
           }
         }
@@ -180,6 +180,10 @@ public final class LocalIndexes implements AutoCloseable {
     } catch (IOException | UncheckedIOException e) {
       log.debug("cannot delete unused index files; retrying later", e);
     }
+  }
+
+  private boolean isUsed(Path path) {
+    return replicas.values().stream().anyMatch(each -> each.indexer.uses(path));
   }
 
   private static boolean isDropped(String name, IndexCatalog.Contents contents) {
@@ -202,10 +206,10 @@ public final class LocalIndexes implements AutoCloseable {
       closed = true;
     }
     RetryBudget budget = new RetryBudget(CLOSE_TIMEOUT);
-    threads.values().forEach(IndexerThread::stop);
-    threads.values().removeIf(each -> each.awaitStopped(budget.remaining()));
-    if (resources != null) {
-      resources.close();
+    replicas.values().forEach(each -> each.indexer.startClosing());
+    replicas.values().removeIf(each -> each.indexer.awaitClosed(budget.remaining()));
+    if (threads != null) {
+      threads.close();
     }
   }
 }

@@ -59,9 +59,8 @@ final class ShardQuery {
         Computation.call(
             QueryCall.bytes(call.argv()),
             () -> SearchRequest.parse(index.definition(), call.argv(), memory::add));
-    IndexerThread thread = indexes.threadOf(call.group(), index.id());
-    ReplicaIndex local = thread == null ? null : thread.indexer.index(index.id());
-    if (thread == null || local == null) {
+    ReplicaIndex local = indexes.indexOf(call.group(), index.id());
+    if (local == null) {
       return Part.NONE;
     }
     // The stages run where the previous one ends, so this thread wakes only for the result.
@@ -70,7 +69,6 @@ final class ShardQuery {
         readIndex.whenComplete((confirmed, notLeader) -> {
           if (notLeader == null) {
             local.requestView(confirmed, call.slots(), view);
-            thread.wake();
           } else {
             view.cancel(false);
           }

@@ -1,6 +1,5 @@
 package io.flotilla.node.search;
 
-import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.metadata.MetadataUnavailableException;
@@ -12,7 +11,6 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import java.util.List;
 import java.util.function.Function;
-import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -59,20 +57,6 @@ final class IndexCommandsTest {
     assertThat(client.call("FT.CREATE a SCHEMA f GEOSHAPE")).contains("GEOSHAPE");
     assertThat(client.call("FT.CREATE " + "n".repeat(1025) + " SCHEMA f TAG")).contains("bytes");
     assertThat(stored()).isEmpty();
-  }
-
-  @Test
-  void indexesWhoseFieldsCannotFitTheHeapAreRefused() {
-    String schema =
-        " SCHEMA" + IntStream.range(0, 256).mapToObj(i -> " f" + i + " TAG").collect(joining());
-    for (int i = 0; i < 13; i++) {
-      client.expect("FT.CREATE a" + i + schema, "OK");
-    }
-
-    assertThat(client.call("FT.CREATE d" + schema)).startsWith("(error) OOM").contains("-Xmx");
-    assertThat(stored()).hasSize(13);
-    client.expect("FT.DROPINDEX a0", "OK");
-    client.expect("FT.CREATE d" + schema, "OK");
   }
 
   @Test

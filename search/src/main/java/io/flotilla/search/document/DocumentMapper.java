@@ -25,14 +25,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Builds the Lucene documents of one index. Not thread-safe. */
 public final class DocumentMapper {
-  private final DocumentLimits limits;
 
   private final IndexDefinition definition;
   private final Map<Language, Stemmer> stemmers = new HashMap<>();
 
   /** Creates a mapper for this definition. */
-  public DocumentMapper(IndexDefinition definition, DocumentLimits limits) {
-    this.limits = limits;
+  public DocumentMapper(IndexDefinition definition) {
     this.definition = definition;
   }
 
@@ -40,14 +38,10 @@ public final class DocumentMapper {
    * Returns a key's document, or null if the FILTER excludes it. An invalid value gets a document
    * that is marked as {@link Layout#FAILED}, so that failures are counted like any other matches.
    */
-  public @Nullable Document map(BytesRef id, byte[] key, SourceValue value) {
+  public @Nullable Document map(BytesRef id, byte[] key, SourceValue value, Budget budget) {
     Content content = value.content();
     Document document;
     try {
-      Budget budget = limits.newBudget();
-      if (content == null) {
-        throw SearchErrors.limitExceeded(limits.valueBytes(), "bytes in a document");
-      }
       if (!passesFilter(key, content, budget)) {
         return null;
       }
@@ -97,10 +91,10 @@ public final class DocumentMapper {
             document,
             options.stopWords(),
             stemmers.computeIfAbsent(language, Stemmer::new),
-            limits.terms());
+            budget);
     for (FieldDefinition field : definition.fields()) {
       try {
-        fields.add(field, content, budget);
+        fields.add(field, content);
       } catch (CommandException e) {
         throw new CommandException(
             "Field " + SearchErrors.quoted(field.name()) + ": " + e.getMessage());

@@ -2,7 +2,6 @@ package io.flotilla.search.document;
 
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.GeoPoint;
-import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldFlag;
@@ -25,21 +24,23 @@ import org.apache.lucene.util.BytesRef;
 
 /** Adds the fields of a schema to one Lucene document. */
 final class FieldMapper {
+  /** A tag, a number or a point, in the document and in Lucene's buffers. */
+  private static final int VALUE_BYTES = 256;
+
   private final Document document;
   private final Set<String> stopWords;
   private final Stemmer stemmer;
-  private final int maxTerms;
-  private int terms;
+  private final Budget budget;
 
-  FieldMapper(Document document, Set<String> stopWords, Stemmer stemmer, int maxTerms) {
-    this.maxTerms = maxTerms;
+  FieldMapper(Document document, Set<String> stopWords, Stemmer stemmer, Budget budget) {
+    this.budget = budget;
     this.document = document;
     this.stopWords = stopWords;
     this.stemmer = stemmer;
   }
 
   /** Adds a field, or throws a {@code CommandException} if its value is invalid. */
-  void add(FieldDefinition field, Content content, Budget budget) {
+  void add(FieldDefinition field, Content content) {
     boolean exists =
         field.type() == FieldType.VECTOR
             ? addVectors(field, content.vectors(field, budget))
@@ -98,12 +99,12 @@ final class FieldMapper {
     if (Double.isNaN(number)) {
       throw new CommandException("Invalid numeric value");
     }
-    countTerm();
+    budget.memory(VALUE_BYTES);
     document.add(new DoubleField(Layout.name(field), number, Field.Store.NO));
   }
 
   private void addPoint(FieldDefinition field, GeoPoint point) {
-    countTerm();
+    budget.memory(VALUE_BYTES);
     document.add(new LatLonPoint(Layout.name(field), point.latitude(), point.longitude()));
   }
 
@@ -122,20 +123,20 @@ final class FieldMapper {
 
   private void addTag(FieldDefinition field, String tag) {
     if (!tag.isEmpty() || field.has(FieldFlag.INDEXEMPTY)) {
-      countTerm();
+      budget.memory(VALUE_BYTES + 3L * tag.length());
       document.add(
           new StringField(Layout.name(field), Layout.term(field.normalize(tag)), Field.Store.NO));
     }
   }
 
   private void addWords(FieldDefinition field, List<Datum> values) {
-    WordsField words = new WordsField(Layout.name(field));
+    long textBytes = 0;
+    for (Datum value : values) {
+      textBytes += value.text().length();
+    }
+    WordsField words = new WordsField(Layout.name(field), textBytes, budget);
     boolean stems = !field.has(FieldFlag.NOSTEM);
-    Consumer<String> add =
-        word -> {
-          countTerm();
-          words.add(word, stems ? stemmer.stem(word) : word);
-        };
+    Consumer<String> add = word -> words.add(word, stems ? stemmer.stem(word) : word);
     for (Datum value : values) {
       if (value.text().isEmpty() && field.has(FieldFlag.INDEXEMPTY)) {
         add.accept("");
@@ -144,11 +145,5 @@ final class FieldMapper {
       words.endValue();
     }
     document.add(words);
-  }
-
-  private void countTerm() {
-    if (++terms > maxTerms) {
-      throw SearchErrors.limitExceeded(maxTerms, "words, tags and numbers in a document");
-    }
   }
 }

@@ -6,6 +6,7 @@ import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.ByteSink;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.util.Collection;
 import java.util.HexFormat;
 import java.util.Map;
 import org.apache.lucene.codecs.CodecUtil;
@@ -26,11 +27,41 @@ final class IndexFiles extends NRTCachingDirectory {
   private static final int MAX_CACHE_MIB = 8;
 
   private final IndexResources resources;
-  private volatile boolean expectsSmallSegment;
+  private final Mapped disk;
+  private volatile boolean expectsSmallSegment = true;
 
-  private IndexFiles(Path path, IndexResources resources) throws IOException {
-    super(mapped(path), MAX_SEGMENT_MIB, MAX_CACHE_MIB);
+  /** Takes no lock, because the node has locked its data directory. */
+  private static final class Mapped extends MMapDirectory {
+    private boolean isDurable;
+
+    Mapped(Path path) throws IOException {
+      super(path, NoLockFactory.INSTANCE);
+    }
+
+    @Override
+    public void sync(Collection<String> names) throws IOException {
+      if (isDurable) {
+        super.sync(names);
+      }
+    }
+
+    @Override
+    public void syncMetaData() throws IOException {
+      if (isDurable) {
+        super.syncMetaData();
+      }
+    }
+  }
+
+  private IndexFiles(Mapped disk, IndexResources resources) {
+    super(disk, MAX_SEGMENT_MIB, MAX_CACHE_MIB);
+    this.disk = disk;
     this.resources = resources;
+  }
+
+  /** Opens a directory without verifying its files. */
+  static IndexFiles openAgain(Path path, IndexResources resources) throws IOException {
+    return new IndexFiles(new Mapped(path), resources);
   }
 
   /** Opens a directory, after deleting its files unless they are intact and of this definition. */
@@ -39,7 +70,7 @@ final class IndexFiles extends NRTCachingDirectory {
     if (!isReusable(path, definition)) {
       IOUtils.rm(path);
     }
-    return new IndexFiles(path, resources);
+    return openAgain(path, resources);
   }
 
   /** Identifies the format and the definition in each commit. */
@@ -52,7 +83,7 @@ final class IndexFiles extends NRTCachingDirectory {
   }
 
   private static boolean isReusable(Path path, IndexDefinition definition) {
-    try (Directory files = mapped(path)) {
+    try (Directory files = new Mapped(path)) {
       SegmentInfos commit = SegmentInfos.readLatestCommit(files);
       for (String name : commit.files(true)) {
         try (IndexInput file = files.openInput(name, IOContext.READONCE)) {
@@ -66,9 +97,13 @@ final class IndexFiles extends NRTCachingDirectory {
     }
   }
 
-  /** Takes no lock, because the node has locked its data directory. */
-  private static Directory mapped(Path path) throws IOException {
-    return new MMapDirectory(path, NoLockFactory.INSTANCE);
+  Path path() {
+    return disk.getDirectory();
+  }
+
+  /** Sets whether commits wait for the disk. Without that, a power failure causes a rebuild. */
+  void setDurable(boolean isDurable) {
+    disk.isDurable = isDurable;
   }
 
   /** Records the size of a flush, which predicts the size of the next one. */

@@ -16,8 +16,8 @@ import java.util.logging.Logger;
  * The heap and the merge threads that all indexes of a node share. Thread-safe.
  *
  * <p>The heap has three equal parts: one for the buffers of any index, one that is divided evenly
- * among the buffers of all indexes, and one for cached files. Open segments come on top of that;
- * once they take as much as all three, small indexes keep few of them.
+ * among the buffers of all indexes, and one for cached files. Open indexes and their segments may
+ * take twice as much as all three.
  */
 public final class IndexResources implements Closeable {
   /** Lucene reports optional JVM features here. Retained because loggers are weakly referenced. */
@@ -31,10 +31,13 @@ public final class IndexResources implements Closeable {
 
   private static final long FIELD_BYTES = 800;
 
-  private static final int IDLE_THREAD_SECONDS = 30;
+  /** The heap of an open index without its segments, as measured. */
+  private static final long WRITER_BYTES = 16 << 10;
 
-  /** Held while a large value is indexed, which needs several times its size beyond the budget. */
-  final Object largeValueLock = new Object();
+  /** A quarter of Linux's default for {@code vm.max_map_count}. */
+  private static final int MAX_MAPPINGS = 16_384;
+
+  private static final int IDLE_THREAD_SECONDS = 30;
 
   private final IndexingHeap heap;
   private final BooleanSupplier mergesPaused;
@@ -42,6 +45,7 @@ public final class IndexResources implements Closeable {
   private final AtomicLong totalBuffered = new AtomicLong();
   private final AtomicLong totalCached = new AtomicLong();
   private final AtomicLong totalOpen = new AtomicLong();
+  private final AtomicLong totalMappings = new AtomicLong();
   private final ExecutorService shortMerges = threads("search-merge-");
   private final ExecutorService longMerges = threads("search-long-merge-");
 
@@ -69,8 +73,24 @@ public final class IndexResources implements Closeable {
   }
 
   /** The heap of an open segment with this many fields. */
-  public static long segmentBytes(int fields) {
+  static long segmentBytes(int fields) {
     return SEGMENT_BYTES + fields * FIELD_BYTES;
+  }
+
+  /** Whether the open indexes take too much heap, or map too many files. */
+  public boolean areTooManyOpen() {
+    return totalOpen.get() > 2 * heap.limitBytes() || totalMappings.get() > MAX_MAPPINGS;
+  }
+
+  /** Whether a large document could reserve this much at the moment. */
+  public boolean canReserve(long bytes) {
+    try (IndexingHeap.Lease lease = openLease()) {
+      return bytes != DocumentCostException.UNAFFORDABLE && lease.tryAdd(bytes);
+    }
+  }
+
+  IndexingHeap.Lease openLease() {
+    return heap.leases().get();
   }
 
   long heapBytes() {
@@ -106,6 +126,7 @@ public final class IndexResources implements Closeable {
     private long buffered;
     private long cached;
     private long open;
+    private long mappings;
 
     Account() {
       accounts.incrementAndGet();
@@ -119,14 +140,16 @@ public final class IndexResources implements Closeable {
       cached = cachedBytes;
     }
 
-    void updateSegments(long openBytes) {
-      totalOpen.addAndGet(openBytes - open);
-      heap.usage().accept(openBytes - open);
-      open = openBytes;
+    void updateSegments(Overlay overlay) {
+      updateOpen(WRITER_BYTES + overlay.readerBytes(), overlay.mappings());
     }
 
-    boolean areSegmentsOverLimit() {
-      return totalOpen.get() > heap.limitBytes();
+    private void updateOpen(long openBytes, long mappedFiles) {
+      totalOpen.addAndGet(openBytes - open);
+      totalMappings.addAndGet(mappedFiles - mappings);
+      heap.usage().accept(openBytes - open);
+      open = openBytes;
+      mappings = mappedFiles;
     }
 
     boolean mustFlush() {
@@ -136,7 +159,7 @@ public final class IndexResources implements Closeable {
 
     void close() {
       update(0, 0);
-      updateSegments(0);
+      updateOpen(0, 0);
       accounts.decrementAndGet();
     }
   }

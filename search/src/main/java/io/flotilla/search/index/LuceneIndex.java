@@ -2,7 +2,6 @@ package io.flotilla.search.index;
 
 import static java.util.Objects.requireNonNull;
 
-import io.flotilla.search.document.DocumentLimits;
 import io.flotilla.search.document.DocumentMapper;
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.Layout;
@@ -19,6 +18,7 @@ import org.apache.lucene.document.Document;
 import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.IndexWriter;
 import org.apache.lucene.index.IndexWriterConfig;
+import org.apache.lucene.index.IndexWriterConfig.OpenMode;
 import org.apache.lucene.index.Term;
 import org.apache.lucene.util.BytesRef;
 import org.apache.lucene.util.IOUtils;
@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * One replica's index: a cache of the keyspace in a Lucene directory.
  *
  * <p>Only one thread at a time may use it, and that thread must not be interrupted. After any
- * exception, the caller must {@link #abort} it.
+ * exception but a {@link DocumentCostException}, the caller must {@link #abort} it.
  */
 public final class LuceneIndex implements Closeable {
   /** Bounds the indexing that is repeated after a crash. */
@@ -39,16 +39,20 @@ public final class LuceneIndex implements Closeable {
 
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
 
-  /** A value is large if its size times the number of fields, which may all index it, is this. */
-  private static final long LARGE_VALUE_BYTES = 256 << 10;
-
-  /** An index of up to this size can be merged while its writes wait. */
+  /** An index of up to this size is rebuilt so quickly that its commits need not be durable. */
   private static final long SMALL_INDEX_BYTES = 4 << 20;
 
-  private static final int FEW_SEGMENTS = 2;
+  /** Lucene buffers a stored value, and its compressed form. */
+  private static final int STORED_COPIES = 2;
+
+  /**
+   * Opens an index again after {@link #closeIfIdle}, and fails unless its files are still there.
+   */
+  public interface Evicted {
+    LuceneIndex open() throws IOException;
+  }
 
   private final IndexDefinition definition;
-  private final DocumentLimits limits;
   private final IndexResources resources;
   private final IndexResources.Account heap;
   private final IndexFiles files;
@@ -64,13 +68,13 @@ public final class LuceneIndex implements Closeable {
   private @Nullable Long commitAtNanos;
   private boolean isClosed;
 
-  private LuceneIndex(IndexFiles files, IndexDefinition definition, IndexResources resources)
+  private LuceneIndex(
+      IndexFiles files, IndexDefinition definition, IndexResources resources, OpenMode mode)
       throws IOException {
     this.definition = definition;
     this.resources = resources;
     this.files = files;
-    limits = DocumentLimits.forHeapShare(resources.heapBytes());
-    mapper = new DocumentMapper(definition, limits);
+    mapper = new DocumentMapper(definition);
     planner = new MergePlanner(definition, resources);
     merges = new MergeRunner(resources, planner);
     writer =
@@ -80,13 +84,15 @@ public final class LuceneIndex implements Closeable {
                 .setCodec(VectorFormat.codec(definition))
                 .setMergePolicy(planner)
                 .setMergeScheduler(merges)
-                .setUseCompoundFile(false)
+                .setOpenMode(mode)
                 .setMaxFullFlushMergeWaitMillis(0)
                 .setCommitOnClose(false));
     try {
-      writer.setLiveCommitData(IndexFiles.commitData(definition).entrySet(), false);
-      // The next reconciliation tries these keys again, because the heap may have grown.
-      writer.deleteDocuments(Layout.FAILED);
+      if (mode != OpenMode.APPEND) {
+        writer.setLiveCommitData(IndexFiles.commitData(definition).entrySet(), false);
+        // The reconciliation tries these keys again, because this version may accept them.
+        writer.deleteDocuments(Layout.FAILED);
+      }
       overlay = new Overlay(DirectoryReader.open(writer), null);
       stats = count(overlay);
     } catch (IOException | RuntimeException e) {
@@ -94,36 +100,47 @@ public final class LuceneIndex implements Closeable {
       throw e;
     }
     heap = resources.new Account();
-    heap.updateSegments(overlay.readerBytes());
+    heap.updateSegments(overlay);
   }
 
   /** Opens an index. It is empty if its files are damaged, or of another version or definition. */
   public static LuceneIndex open(
       Path directory, IndexDefinition definition, IndexResources resources) throws IOException {
     return new LuceneIndex(
-        IndexFiles.open(directory, definition, resources), definition, resources);
+        IndexFiles.open(directory, definition, resources),
+        definition,
+        resources,
+        OpenMode.CREATE_OR_APPEND);
   }
 
   /**
    * Indexes a key's current value, unless it is unchanged. Null or another type deletes the key.
+   *
+   * @throws DocumentCostException if the key keeps its old document; the index remains usable
    */
   public void put(byte[] key, @Nullable Value value) throws IOException {
     BytesRef id = Layout.id(key);
     Fingerprint reconciled = reconciliation == null ? null : reconciliation.mark(id);
     if (value == null || value.isEmpty() || !definition.dataType().holds(value)) {
       delete(id);
-    } else if (SourceValue.sizeOf(value) * definition.fields().size() < LARGE_VALUE_BYTES) {
-      replace(id, key, value, reconciled);
-    } else {
-      synchronized (resources.largeValueLock) {
-        replace(id, key, value, reconciled);
-      }
+      return;
+    }
+    long bytes = SourceValue.sizeOf(value);
+    try (DocumentCost cost =
+        new DocumentCost(resources.openLease(), bytes, definition.fields().size())) {
+      cost.budget.hold(bytes);
+      replace(id, key, SourceValue.of(value), reconciled, cost);
     }
   }
 
-  private void replace(BytesRef id, byte[] key, Value value, @Nullable Fingerprint reconciled)
+  private void replace(
+      BytesRef id,
+      byte[] key,
+      SourceValue source,
+      @Nullable Fingerprint reconciled,
+      DocumentCost cost)
       throws IOException {
-    SourceValue source = SourceValue.of(value, limits);
+    merges.recordValue(source.bytes());
     if (source.fingerprint().equals(reconciled)) {
       return;
     }
@@ -131,14 +148,23 @@ public final class LuceneIndex implements Closeable {
     if (source.fingerprint().equals(entry.fingerprint())) {
       return;
     }
-    Document document = mapper.map(id, key, source);
+    cost.budget.hold((long) STORED_COPIES * source.bytes());
+    Document document = mapper.map(id, key, source, cost.budget);
     if (document == null) {
       delete(id);
       return;
     }
+    if (cost.isReserved()) {
+      reopen(); // The files of the current segment may be cached on the heap.
+      files.flushed(Long.MAX_VALUE);
+      entry = overlay.find(id);
+    }
     writer.updateDocument(entry.fingerprint() == null ? null : new Term(Layout.ID, id), document);
     overlay.replace(id, entry, source, document);
     changesSinceMaintenance++;
+    if (cost.isReserved()) {
+      reopen();
+    }
     limitHeap();
   }
 
@@ -207,7 +233,7 @@ public final class LuceneIndex implements Closeable {
     boolean isMerging = merges.isBusy() || resources.areMergesPaused();
     if (commitAtNanos != null && nowNanos - commitAtNanos >= 0) {
       commitAtNanos = null;
-      writer.commit();
+      commit();
     }
     reopen();
     stats = count(overlay);
@@ -235,27 +261,56 @@ public final class LuceneIndex implements Closeable {
     }
   }
 
-  /** The segments of small indexes can take far more heap than their documents. */
-  private void reopen() throws IOException {
-    openChanges();
-    if (heap.areSegmentsOverLimit()
-        && overlay.reader().leaves().size() > FEW_SEGMENTS
-        && overlay.fileBytes() <= SMALL_INDEX_BYTES) {
-      writer.forceMerge(1);
-      openChanges();
-    }
+  private void commit() throws IOException {
+    files.setDurable(overlay.fileBytes() + overlay.valueBytes() > SMALL_INDEX_BYTES);
+    writer.commit();
   }
 
-  private void openChanges() throws IOException {
+  private void reopen() throws IOException {
     DirectoryReader reader = DirectoryReader.openIfChanged(overlay.reader(), writer);
     if (reader != null) {
       Overlay previous = overlay;
       overlay = new Overlay(reader, previous);
       files.flushed(previous.valueBytes());
       previous.close();
-      heap.updateSegments(overlay.readerBytes());
+      heap.updateSegments(overlay);
     }
     heap.update(0, files.ramBytesUsed());
+  }
+
+  /** Commits and closes the index. Returns null instead if it is merging or reconciling. */
+  public @Nullable Evicted closeIfIdle() throws IOException {
+    if (reconciliation != null) {
+      return null;
+    }
+    planner.setIdle(true);
+    reopen();
+    writer.maybeMerge();
+    merges.runTiny();
+    merges.checkFailure();
+    if (merges.isBusy()) {
+      return null;
+    }
+    reopen();
+    stats = count(overlay);
+    Evicted evicted = evicted(files.path(), definition, resources, merges.largestValueBytes());
+    close();
+    return evicted;
+  }
+
+  /** Static, so that the result does not retain the closed index. */
+  private static Evicted evicted(
+      Path directory,
+      IndexDefinition definition,
+      IndexResources resources,
+      long largestValueBytes) {
+    return () -> {
+      LuceneIndex index =
+          new LuceneIndex(
+              IndexFiles.openAgain(directory, resources), definition, resources, OpenMode.APPEND);
+      index.merges.recordValue(largestValueBytes);
+      return index;
+    };
   }
 
   /** Commits and closes the index. Merges are aborted. */
@@ -264,7 +319,7 @@ public final class LuceneIndex implements Closeable {
     try {
       if (!isClosed) {
         merges.stop();
-        writer.commit();
+        commit();
       }
     } finally {
       abort();

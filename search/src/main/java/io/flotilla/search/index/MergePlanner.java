@@ -46,7 +46,7 @@ final class MergePlanner extends FilterMergePolicy {
             .mapToLong(graph -> segmentLimit(graph, resources.heapBytes()))
             .min()
             .orElse(MAX_SEGMENT_LIMIT);
-    ((TieredMergePolicy) in).setMaxMergedSegmentMB(maxSegmentBytes / 0x1p20).setNoCFSRatio(0);
+    ((TieredMergePolicy) in).setMaxMergedSegmentMB(maxSegmentBytes / 0x1p20).setNoCFSRatio(1);
   }
 
   /** The size of a segment whose graph, which a merge builds on the heap, takes these bytes. */

@@ -17,6 +17,12 @@ import org.jspecify.annotations.Nullable;
 
 /** Runs the merges of one index on the node's shared threads. It never stalls the writer. */
 final class MergeRunner extends MergeScheduler {
+  /** A merge of this size takes a few milliseconds. */
+  private static final long TINY_MERGE_BYTES = 1 << 20;
+
+  /** A merge may buffer a stored value when it reads and when it writes it. */
+  private static final int VALUE_COPIES = 2;
+
   private final IndexResources resources;
   private final MergePlanner planner;
 
@@ -25,6 +31,7 @@ final class MergeRunner extends MergeScheduler {
 
   private final AtomicInteger unfinished = new AtomicInteger();
   private volatile @Nullable Exception failure;
+  private volatile long largestValueBytes;
   private boolean isStopped;
 
   MergeRunner(IndexResources resources, MergePlanner planner) {
@@ -50,13 +57,37 @@ final class MergeRunner extends MergeScheduler {
     if (source == null) {
       return;
     }
-    try {
+    try (IndexingHeap.Lease lease = resources.openLease()) {
+      long bytes = VALUE_COPIES * largestValueBytes;
+      if (bytes > DocumentCost.UNRESERVED_BYTES && !lease.tryAdd(bytes)) {
+        merge.setAborted(); // The next maintenance plans it again.
+      }
       source.merge(merge);
       merge(source, MergeTrigger.MERGE_FINISHED);
     } catch (IOException | RuntimeException e) {
       failure = e;
     } finally {
       unfinished.decrementAndGet();
+    }
+  }
+
+  /** Must be called for each value of the index. */
+  void recordValue(long bytes) {
+    if (bytes > largestValueBytes) {
+      largestValueBytes = bytes;
+    }
+  }
+
+  long largestValueBytes() {
+    return largestValueBytes;
+  }
+
+  /** Runs the tiny merges that are queued on the calling thread. */
+  void runTiny() {
+    for (MergePolicy.OneMerge merge : queued.keySet()) {
+      if (merge.totalBytesSize() < TINY_MERGE_BYTES && !planner.isLong(merge)) {
+        run(merge);
+      }
     }
   }
 

@@ -15,6 +15,7 @@ import org.apache.lucene.index.DirectoryReader;
 import org.apache.lucene.index.IndexReader;
 import org.apache.lucene.index.LeafReaderContext;
 import org.apache.lucene.index.MultiReader;
+import org.apache.lucene.index.SegmentCommitInfo;
 import org.apache.lucene.index.SegmentReader;
 import org.apache.lucene.index.memory.MemoryIndex;
 import org.apache.lucene.util.BytesRef;
@@ -61,6 +62,7 @@ final class Overlay implements Closeable {
   private final Map<BytesRef, Entry> changes = new HashMap<>();
   private long fileBytes;
   private long readerBytes;
+  private int mappings;
   private long valueBytes;
   private long bytes;
   private int searchables;
@@ -71,7 +73,9 @@ final class Overlay implements Closeable {
     this.reader = reader;
     this.lookup = new KeyLookup(reader, previous == null ? null : previous.lookup);
     for (LeafReaderContext leaf : reader.leaves()) {
-      fileBytes += ((SegmentReader) leaf.reader()).getSegmentInfo().sizeInBytes();
+      SegmentCommitInfo segment = ((SegmentReader) leaf.reader()).getSegmentInfo();
+      fileBytes += segment.sizeInBytes();
+      mappings += segment.info.getUseCompoundFile() ? 1 : segment.info.files().size();
       readerBytes += IndexResources.segmentBytes(leaf.reader().getFieldInfos().size());
     }
   }
@@ -79,6 +83,11 @@ final class Overlay implements Closeable {
   /** The heap of the reader's open segments. */
   long readerBytes() {
     return readerBytes;
+  }
+
+  /** The most files that the reader maps. Version 0.3.0 wrote no compound files. */
+  int mappings() {
+    return mappings;
   }
 
   /** The size of the reader's files. */

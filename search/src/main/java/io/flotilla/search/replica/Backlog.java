@@ -5,7 +5,9 @@ final class Backlog {
   /** The indexing time that may be pending, which is what a search waits for under overload. */
   private static final double TARGET_NANOS = 250e6;
 
-  private static final int MIN_KEYS = 64;
+  /** So many dirty keys never delay writes, and are worth a step of their own. */
+  static final int MIN_KEYS = 64;
+
   private static final int MAX_KEYS = 8192;
 
   /** An indexer that makes no progress for this long delays no writes. */
@@ -16,12 +18,14 @@ final class Backlog {
 
   private double nanosPerKey = TARGET_NANOS / MAX_KEYS;
   private volatile int maxKeys = MAX_KEYS;
+  private boolean hasLeftKeys;
   private volatile boolean delaysSearch;
   private volatile long capturedNanos;
 
-  /** Records a capture, and whether a search waits for the keys that did not fit into it. */
-  void recordCapture(boolean searchWaits, long nowNanos) {
-    delaysSearch = searchWaits;
+  /** Records a capture, whether keys did not fit into it, and whether a search waits for it. */
+  void recordCapture(boolean leavesKeys, boolean searchWaits, long nowNanos) {
+    hasLeftKeys = leavesKeys;
+    delaysSearch = leavesKeys && searchWaits;
     recordProgress(nowNanos);
   }
 
@@ -32,6 +36,11 @@ final class Backlog {
   void recordIndexed(int keys, long nanos) {
     nanosPerKey = (nanosPerKey * SMOOTHING_KEYS + nanos) / (SMOOTHING_KEYS + keys);
     maxKeys = (int) Math.clamp(TARGET_NANOS / nanosPerKey, MIN_KEYS, MAX_KEYS);
+  }
+
+  /** Whether the dirty keys should not wait for further ones. Called by the indexer. */
+  boolean isBatchDue(int dirtyKeys) {
+    return dirtyKeys >= (hasLeftKeys ? 1 : MIN_KEYS);
   }
 
   boolean isExceeded(int dirtyKeys, long nowNanos) {

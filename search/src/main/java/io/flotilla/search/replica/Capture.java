@@ -17,7 +17,6 @@ final class Capture {
   private final int maxKeys;
   private final long maxBytes;
   long bytes;
-  private long firstDueMillis = Long.MAX_VALUE;
 
   Capture(ShardStateMachine machine, IndexDefinition definition, int maxKeys, long maxBytes) {
     this.machine = machine;
@@ -36,11 +35,5 @@ final class Capture {
     Value value = copy.value();
     copies.add(copy);
     bytes += key.length + (value == null ? 0 : value.footprint());
-    firstDueMillis = Math.min(firstDueMillis, copy.dueMillis());
-  }
-
-  /** The earliest expiration time in its values. */
-  long firstDueMillis() {
-    return firstDueMillis;
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.search.replica;
 
+import io.flotilla.search.index.DocumentCostException;
 import io.flotilla.search.index.LuceneIndex;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.apply.ShardStateMachine;
@@ -9,16 +10,18 @@ import io.flotilla.statemachine.keyspace.StoredValues;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import org.apache.lucene.util.IORunnable;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the changes of a keyspace to one open index, and serves its {@link ViewRequest}s.
+ * Applies the changes of a keyspace to one index, and serves its {@link ViewRequest}s.
  *
  * <p>Invariant: between steps, a document equals its key's value unless the key or its slot is
- * among the {@link PendingChanges}, the slot is being scanned, or part of the value has expired. A
- * capture that leaves none of these is the linearization point of the requests that it admits.
+ * among the {@link PendingChanges} or {@link PostponedKeys}, the slot is being scanned, or part of
+ * the value has expired. A capture that leaves none of these is the linearization point of the
+ * requests that it admits.
  *
- * <p>Confined to the indexer's thread, which waits for its tasks on the shard loop.
+ * <p>Confined to the index's steps, which wait for their tasks on the shard loop.
  */
 final class IndexUpdater {
   /** Keys per capture: about half a millisecond on the shard loop. */
@@ -29,14 +32,14 @@ final class IndexUpdater {
 
   private static final long PASS_BYTES = 1 << 20;
 
-  final LuceneIndex index;
+  final PostponedKeys postponed = new PostponedKeys();
+  final Expirations expirations;
 
   private final IndexDefinition definition;
   private final IndexerHost host;
   private final IndexerMemory memory;
   private final PendingChanges pending;
   private final Backlog backlog;
-  private final Expirations expirations;
   private @Nullable SlotScan scan;
 
   /**
@@ -48,19 +51,24 @@ final class IndexUpdater {
       Capture capture, List<ViewRequest> admitted, SlotSet served, SlotSet stored) {}
 
   IndexUpdater(
-      LuceneIndex index,
       IndexDefinition definition,
       IndexerHost host,
       IndexerMemory memory,
       PendingChanges pending,
       Backlog backlog) {
-    this.index = index;
     this.definition = definition;
     this.host = host;
     this.memory = memory;
     this.pending = pending;
     this.backlog = backlog;
-    this.expirations = new Expirations(definition, host);
+    this.expirations = new Expirations(definition, host, memory);
+  }
+
+  /** Forgets the documents, because their files are discarded. */
+  void reset() {
+    scan = null;
+    postponed.removeAll(SlotSet.ALL);
+    expirations.clear();
   }
 
   /** The completed fraction of the running reconciliation; 1 if there is none. */
@@ -77,10 +85,11 @@ final class IndexUpdater {
   }
 
   /** Compares the next keys of the dirty slots with their documents. */
-  void reconcile() throws IOException {
+  void reconcile(LuceneIndex index) throws IOException {
     if (scan == null) {
       scan = new SlotScan(pending.takeSlots(), definition);
       index.beginReconciliation(scan.slots);
+      postponed.removeAll(scan.slots);
     }
     SlotScan running = scan;
     Capture capture =
@@ -89,9 +98,9 @@ final class IndexUpdater {
     for (StoredValues.Copy copy : capture.copies) {
       Value value = copy.withoutExpired(capture.timeMillis);
       if (value == null) {
-        index.put(copy.key(), null);
+        putOrPostpone(copy.key(), () -> index.put(copy.key(), null));
       } else {
-        index.putScanned(copy.key(), value);
+        putOrPostpone(copy.key(), () -> index.putScanned(copy.key(), value));
       }
     }
     if (running.isDone()) {
@@ -101,24 +110,38 @@ final class IndexUpdater {
   }
 
   /** Indexes the next dirty keys, and completes the requests that need not wait any longer. */
-  void update(List<ViewRequest> requests) throws IOException {
+  void update(LuceneIndex index, List<ViewRequest> requests) throws IOException {
     Pass pass = host.onLoop(machine -> capture(machine, requests));
     long startNanos = host.nanoTime();
     memory.addBytes(pass.capture.bytes);
     try {
       for (StoredValues.Copy copy : pass.capture.copies) {
-        index.put(copy.key(), copy.withoutExpired(pass.capture.timeMillis));
+        Value value = copy.withoutExpired(pass.capture.timeMillis);
+        putOrPostpone(copy.key(), () -> index.put(copy.key(), value));
       }
     } finally {
       memory.addBytes(-pass.capture.bytes);
     }
     backlog.recordIndexed(pass.capture.copies.size(), host.nanoTime() - startNanos);
+    if (postponed.count() > 0) {
+      return;
+    }
     for (ViewRequest request : pass.admitted) {
       SlotSet slots = request.slots.intersection(pass.served);
       ShardView view = new ShardView(index.view(), slots, pass.stored.minus(slots));
       if (!request.result.complete(view)) {
         view.close();
       }
+    }
+  }
+
+  private void putOrPostpone(byte[] key, IORunnable put) throws IOException {
+    try {
+      put.run();
+      postponed.remove(key);
+    } catch (DocumentCostException e) {
+      host.postponed(definition.name());
+      postponed.add(key, e.neededBytes(), host.nanoTime());
     }
   }
 
@@ -139,12 +162,12 @@ final class IndexUpdater {
       capture.add(pending.takeKey());
     }
     expirations.record(capture);
-    backlog.recordCapture(!admitted.isEmpty() && pending.keyCount() > 0, host.nanoTime());
+    backlog.recordCapture(pending.keyCount() > 0, !admitted.isEmpty(), host.nanoTime());
     if (pending.keyCount() > 0) {
       admitted.clear();
     } else if (!admitted.isEmpty()) {
       long wantedMillis = admitted.stream().mapToLong(each -> each.nowMillis).max().orElseThrow();
-      long servedMillis = expirations.addDueKeys(machine, capture, wantedMillis);
+      long servedMillis = expirations.addDueKeys(machine, served, capture, wantedMillis);
       admitted.removeIf(each -> each.nowMillis > servedMillis);
     }
     SlotSet stored = served.union(dirty).union(machine.moves().hiddenSlots());

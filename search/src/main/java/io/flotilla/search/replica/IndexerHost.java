@@ -24,8 +24,8 @@ public interface IndexerHost {
   /** The disk space that can be used before the node rejects writes. */
   long diskHeadroomBytes();
 
-  /** Requests a {@link ShardIndexer#step} soon. Called during writes, so it must be cheap. */
-  void changed();
+  /** Reports that searches of an index fail or wait until a document can be indexed. */
+  void postponed(String index);
 
   /** Reports that an index has been discarded and will be rebuilt. */
   void failed(String index, Throwable cause);

@@ -5,16 +5,19 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 
 /** The heap limits of all indexers of a node, apart from those of Lucene. Thread-safe. */
-public final class IndexerMemory {
+final class IndexerMemory {
   /** Captures are short-lived, so only a few shards have a full one at a time. */
   private static final int CONCURRENT_CAPTURES = 3;
+
+  /** The state of an index whose files are closed. */
+  private static final int INDEX_BYTES = 1536;
 
   private final IndexingHeap heap;
   private final AtomicInteger indexes = new AtomicInteger();
   private final AtomicLong dirtyBytes = new AtomicLong();
 
   /** Divides the memory equally between dirty keys and captures. */
-  public IndexerMemory(IndexingHeap heap) {
+  IndexerMemory(IndexingHeap heap) {
     this.heap = heap;
   }
 
@@ -28,7 +31,13 @@ public final class IndexerMemory {
     return dirtyBytes.get() < quarterBytes || ownBytes * indexes.get() < quarterBytes;
   }
 
+  /** Whether dirty keys should be indexed soon, because they would overflow otherwise. */
+  boolean isShortOfDirtyKeys() {
+    return dirtyBytes.get() > heap.limitBytes() / 8;
+  }
+
   void addIndexes(int count) {
+    addBytes((long) count * INDEX_BYTES);
     indexes.addAndGet(count);
   }
 

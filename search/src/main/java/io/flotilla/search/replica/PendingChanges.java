@@ -15,44 +15,59 @@ import java.util.SequencedSet;
  */
 final class PendingChanges {
   /** A linked hash entry, a buffer and an array header. */
-  private static final int KEY_OVERHEAD_BYTES = 120;
+  static final int KEY_OVERHEAD_BYTES = 120;
+
+  /** The result of {@link #addKey} if the key's slot has become dirty instead. */
+  static final int OVERFLOW = -1;
+
+  /** A set that has held more keys is replaced once it is empty, because it never shrinks. */
+  private static final int RETAINED_KEYS = 8;
 
   private final IndexerMemory memory;
-  private final SequencedSet<ByteBuffer> keys = new LinkedHashSet<>();
-  private final BitSet slots = new BitSet();
+  private SequencedSet<ByteBuffer> keys = new LinkedHashSet<>();
+  private boolean hasGrown;
+  private BitSet slots = new BitSet(0);
+  private boolean allSlots = true;
   private long keyBytes;
   private volatile int keyCount;
   private volatile boolean overflowed;
 
   PendingChanges(IndexerMemory memory) {
     this.memory = memory;
-    slots.set(0, HashSlot.COUNT);
   }
 
-  synchronized void addKey(byte[] key) {
-    if (!slots.isEmpty() && slots.get(HashSlot.of(key))) {
-      return;
+  /** Returns the new number of dirty keys, {@link #OVERFLOW}, or 0 if the key was dirty. */
+  synchronized int addKey(byte[] key) {
+    if (allSlots || (!slots.isEmpty() && slots.get(HashSlot.of(key)))) {
+      return 0;
     }
     ByteBuffer name = ByteBuffer.wrap(key);
     if (keys.contains(name)) {
-      return;
+      return 0;
     }
-    if (memory.hasRoomForDirtyKeys(keyBytes)) {
-      keys.add(name);
-      count(key, 1);
-    } else {
+    if (!memory.hasRoomForDirtyKeys(keyBytes)) {
       overflowed = true;
       slots.set(HashSlot.of(key));
+      return OVERFLOW;
     }
+    keys.add(name);
+    hasGrown |= keys.size() > RETAINED_KEYS;
+    count(key, 1);
+    return keyCount;
   }
 
-  synchronized void addSlot(int slot) {
-    slots.set(slot);
+  /** Returns whether it is the first dirty slot. */
+  synchronized boolean addSlot(int slot) {
+    boolean isFirst = !allSlots && slots.isEmpty();
+    if (!allSlots) {
+      slots.set(slot);
+    }
+    return isFirst;
   }
 
   /** Makes everything dirty, which takes no memory until {@link #takeSlots}. */
   synchronized void addAll() {
-    slots.set(0, HashSlot.COUNT);
+    allSlots = true;
     while (!keys.isEmpty()) {
       takeKey();
     }
@@ -62,16 +77,24 @@ final class PendingChanges {
   synchronized byte[] takeKey() {
     byte[] key = keys.removeFirst().array();
     count(key, -1);
+    if (hasGrown && keys.isEmpty()) {
+      keys = new LinkedHashSet<>();
+      hasGrown = false;
+    }
     return key;
   }
 
   synchronized SlotSet takeSlots() {
     SlotSet taken = slots();
-    slots.clear();
+    slots = new BitSet(0);
+    allSlots = false;
     return taken;
   }
 
   synchronized SlotSet slots() {
+    if (allSlots) {
+      return SlotSet.ALL;
+    }
     return slots.isEmpty() ? SlotSet.NONE : SlotSet.of(slots.toLongArray());
   }
 
@@ -93,7 +116,7 @@ final class PendingChanges {
 
   /** Records that the slots from {@link #takeSlots} are no longer dirty. */
   synchronized void onReconciled() {
-    if (slots.isEmpty()) {
+    if (!allSlots && slots.isEmpty()) {
       overflowed = false;
     }
   }

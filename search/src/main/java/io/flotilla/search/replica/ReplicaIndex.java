@@ -1,8 +1,14 @@
 package io.flotilla.search.replica;
 
-import io.flotilla.search.index.IndexResources;
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.LuceneIndex;
+import io.flotilla.search.replica.Due.Urgency;
+import io.flotilla.search.replica.IndexState.Building;
+import io.flotilla.search.replica.IndexState.Closed;
+import io.flotilla.search.replica.IndexState.Failed;
+import io.flotilla.search.replica.IndexState.Ready;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandException;
@@ -10,22 +16,26 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
-import java.util.Objects;
 import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicLong;
+import org.apache.lucene.util.IORunnable;
 import org.apache.lucene.util.IOUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
  * One index of one replica, from its definition until it is dropped. After any failure it deletes
- * its files, and is rebuilt with backoff.
+ * its files, and is rebuilt with backoff. {@link IndexState} shows the transitions.
  *
- * <p>The public methods are thread-safe.
+ * <p>{@link #step} and {@link #evict} run on the thread that has claimed the index from the {@link
+ * IndexScheduler}. The other methods that are not private are thread-safe.
  */
 public final class ReplicaIndex {
+  /** While no search waits, changes collect for this long, so that they share a capture. */
+  static final long BATCH_NANOS = 20_000_000;
+
   private static final long SECOND_NANOS = 1_000_000_000;
   private static final long MAX_BACKOFF_NANOS = 300 * SECOND_NANOS;
 
@@ -35,25 +45,40 @@ public final class ReplicaIndex {
   /** How often a request checks whether the entries that it waits for have been applied. */
   private static final long RECHECK_NANOS = 500_000;
 
+  /** How often postponed keys check for memory. */
+  private static final long MEMORY_RECHECK_NANOS = 100_000_000;
+
+  /** What happens to the files when the index closes. */
+  enum Ending {
+    KEEP_FILES,
+    DELETE_FILES
+  }
+
   final Path directory;
   final IndexDefinition definition;
-  final PendingChanges pending;
 
-  private final Backlog backlog = new Backlog();
-
+  private final ShardIndexer shard;
   private final IndexerHost host;
-  private final IndexResources resources;
-  private final IndexerMemory memory;
+  private final IndexScheduler scheduler;
+  private final PendingChanges pending;
+  private final Backlog backlog = new Backlog();
+  private final IndexUpdater updater;
   private final Queue<ViewRequest> requests = new ConcurrentLinkedQueue<>();
-  private volatile @Nullable IndexUpdater updater;
-  private volatile @Nullable IOException readFailure;
-  private volatile double progress;
-  private volatile boolean restoring = true;
-  private volatile String error = "";
-  private volatile boolean closed;
   private final AtomicLong rebuilds = new AtomicLong();
 
-  // Confined to the indexer's thread.
+  /** Changes under this object's lock. */
+  private volatile IndexState state = new Building(IndexState.EMPTY, 0, "");
+
+  // Requests from other threads to the next step.
+  private volatile @Nullable IOException readFailure;
+  private volatile @Nullable Ending ending;
+
+  // Confined to the steps.
+  private @Nullable LuceneIndex lucene;
+
+  /** Set instead of {@link #lucene} from an eviction until the next use. */
+  private LuceneIndex.@Nullable Evicted evicted;
+
   private long builtBytes;
   private long backoffNanos;
   private long failedNanos;
@@ -61,32 +86,30 @@ public final class ReplicaIndex {
   private long changedNanos;
   private boolean needsMaintenance;
 
-  ReplicaIndex(
-      Path directory,
-      IndexDefinition definition,
-      IndexerHost host,
-      IndexResources resources,
-      IndexerMemory memory) {
+  ReplicaIndex(Path directory, IndexDefinition definition, ShardIndexer shard) {
     this.directory = directory;
     this.definition = definition;
-    this.host = host;
-    this.resources = resources;
-    this.memory = memory;
-    this.pending = new PendingChanges(memory);
-    memory.addIndexes(1);
+    this.shard = shard;
+    this.host = shard.host;
+    this.scheduler = shard.scheduler;
+    this.pending = new PendingChanges(scheduler.memory);
+    this.updater = new IndexUpdater(definition, host, scheduler.memory, pending, backlog);
+    scheduler.memory.addIndexes(1);
     this.failedNanos = host.nanoTime();
     this.maintainedNanos = failedNanos;
     this.changedNanos = failedNanos;
   }
 
   /**
-   * Requests a view of these slots that includes the log up to the read index. A later {@link
-   * ShardIndexer#step} provides it, and the caller must close it. The future is canceled if the
-   * index closes, and fails with a {@link CommandException} if the index has failed.
+   * Requests a view of these slots that includes the log up to the read index. A later step
+   * provides it, and the caller must close it. The future is canceled if the index closes, and
+   * fails with a {@link CommandException} if the index has failed or lacks a document.
    */
   public void requestView(long readIndex, SlotSet slots, CompletableFuture<ShardView> result) {
     requests.add(new ViewRequest(readIndex, slots, result));
-    if (closed) {
+    if (ending == null) {
+      schedule(Urgency.SEARCH, 0);
+    } else {
       result.cancel(false);
     }
   }
@@ -94,154 +117,272 @@ public final class ReplicaIndex {
   /** Has the index rebuilt, because a query could not read its files. */
   public void reportUnreadable(IOException cause) {
     readFailure = cause;
-    host.changed();
+    schedule(Urgency.BACKLOG, 0);
+  }
+
+  public IndexStatus status() {
+    return state.status(pending.keyCount() + updater.postponed.count(), rebuilds.get());
   }
 
   void scrub(IndexScrub.Opener opener) {
-    IndexUpdater open = updater;
+    long rebuildsBefore = rebuilds.get();
     try {
-      if (open != null) {
+      if (state instanceof Ready) {
         IndexScrub.verify(directory, opener);
       }
     } catch (IOException e) {
-      if (Objects.equals(open, updater)) {
+      if (rebuilds.get() == rebuildsBefore) {
         reportUnreadable(e);
       }
     }
   }
 
-  public IndexStatus status() {
-    IndexUpdater open = updater;
-    IndexStats stats = open == null ? IndexStatus.CLOSED.stats() : open.index.stats();
-    return new IndexStatus(stats, progress, restoring, pending.keyCount(), rebuilds.get(), error);
-  }
-
   /** Keys that overflowed into dirty slots count as a backlog, unless searches wait anyway. */
   boolean isBacklogged() {
-    int keys = pending.hasOverflowed() && !restoring ? Integer.MAX_VALUE : pending.keyCount();
+    int keys =
+        pending.hasOverflowed() && state instanceof Ready ? Integer.MAX_VALUE : pending.keyCount();
     return backlog.isExceeded(keys, host.nanoTime());
   }
 
-  void replaced() {
-    pending.addAll();
-    restoring = true;
+  void changed(byte[] key) {
+    int keys = pending.addKey(key);
+    if (keys == 1) {
+      schedule(Urgency.ROUTINE, BATCH_NANOS);
+    } else if (keys == Backlog.MIN_KEYS || keys == PendingChanges.OVERFLOW) {
+      shard.lagging.add(this);
+      schedule(Urgency.BACKLOG, 0);
+    }
   }
 
-  /** See {@link ShardIndexer#step}. */
-  long step() {
-    if (updater != null || host.nanoTime() - failedNanos >= backoffNanos) {
-      try {
-        return work(open());
-      } catch (CancellationException replicaClosed) {
-        throw replicaClosed;
-      } catch (IOException
-          | RuntimeException
-          | InternalError
-          | StackOverflowError
-          | LinkageError
-          | AssertionError e) {
-        fail(e); // A mapped file reports an I/O error as an InternalError.
+  void cleared(int slot) {
+    if (pending.addSlot(slot)) {
+      schedule(Urgency.QUEUED, 0);
+    }
+  }
+
+  /** Has all keys compared with their documents. */
+  void reconcileAll() {
+    synchronized (this) {
+      pending.addAll();
+      if (state instanceof Ready ready) {
+        state = new Building(ready.stats(), 0, "");
       }
     }
-    failRequests(
-        new CommandException(
-            "LOADING The index has failed and will be rebuilt; see 'flotilla status'"));
-    return SECOND_NANOS;
+    schedule(Urgency.QUEUED, 0);
   }
 
-  private IndexUpdater open() throws IOException {
-    IndexUpdater open = updater;
-    if (open == null) {
-      readFailure = null;
-      Files.createDirectories(directory);
-      LuceneIndex index = LuceneIndex.open(directory, definition, resources);
-      open = new IndexUpdater(index, definition, host, memory, pending, backlog);
-      updater = open;
-      builtBytes = index.stats().fileBytes();
+  /** Cancels the searches, and has a later step close the index. */
+  void close(Ending how) {
+    ending = how;
+    failRequests(new CancellationException());
+    schedule(Urgency.QUEUED, 0);
+  }
+
+  boolean isClosed() {
+    return state instanceof Closed;
+  }
+
+  /** Whether it holds a writer and a reader. Only the thread that has claimed it may ask. */
+  boolean isOpen() {
+    return lucene != null;
+  }
+
+  private void schedule(Urgency urgency, long delayNanos) {
+    if (!isClosed()) {
+      scheduler.schedule(this, new Due(urgency, host.nanoTime() + delayNanos));
     }
-    return open;
   }
 
-  private long work(IndexUpdater open) throws IOException {
+  /** Does a bounded amount of work, and schedules the next step if there is more. */
+  void step() {
+    if (ending == null
+        && !(state instanceof Failed old && host.nanoTime() - old.retryAtNanos() < 0)) {
+      runOrFail(this::work);
+    }
+    Ending how = ending;
+    if (how != null) {
+      end(how);
+    } else if (state instanceof Failed failed) {
+      failRequests(
+          new CommandException(
+              "LOADING The index has failed and will be rebuilt; see 'flotilla status'"));
+      schedule(Urgency.QUEUED, failed.retryAtNanos() - host.nanoTime());
+    }
+    if (!mayLag()) {
+      shard.lagging.remove(this);
+    }
+    if (mayLag()) { // Also if a write has added the index since the first check.
+      shard.lagging.add(this);
+    }
+  }
+
+  private boolean mayLag() {
+    return !isClosed() && (pending.hasOverflowed() || backlog.isBatchDue(pending.keyCount()));
+  }
+
+  /** Commits and closes the files until the next step needs them, unless they are in use. */
+  void evict() {
+    LuceneIndex open = requireNonNull(lucene);
+    runOrFail(() -> {
+      evicted = open.closeIfIdle();
+      if (evicted != null) {
+        lucene = null;
+        needsMaintenance = false;
+        updater.expirations.clear();
+        publish(open.stats());
+      }
+    });
+  }
+
+  private void runOrFail(IORunnable task) {
+    try {
+      task.run();
+    } catch (CancellationException replicaClosed) {
+      if (ending == null) {
+        close(Ending.KEEP_FILES);
+      }
+    } catch (IOException
+        | RuntimeException
+        | InternalError
+        | StackOverflowError
+        | LinkageError
+        | AssertionError e) {
+      fail(e); // A mapped file reports an I/O error as an InternalError.
+    }
+  }
+
+  private void work() throws IOException {
     IOException unreadable = readFailure;
-    if (unreadable != null) {
+    if (unreadable != null && (isOpen() || evicted != null)) {
       throw unreadable;
     }
-    if (!restoring) {
-      builtBytes = open.index.stats().fileBytes();
+    updater.postponed.retry(scheduler.resources, pending);
+    CommandException incomplete = updater.postponed.error(host.nanoTime());
+    if (incomplete != null && pending.keyCount() == 0 && !updater.hasDirtySlots()) {
+      failRequests(incomplete);
     }
     boolean hasChanges = pending.keyCount() > 0;
-    if (open.hasDirtySlots()) {
+    if (hasChanges || needsMaintenance || !requests.isEmpty() || updater.hasDirtySlots()) {
+      update(open(), hasChanges);
+    }
+    scheduleNext();
+  }
+
+  private LuceneIndex open() throws IOException {
+    if (lucene == null) {
+      if (evicted != null) {
+        lucene = evicted.open();
+      } else {
+        readFailure = null;
+        shard.listen();
+        Files.createDirectories(directory);
+        lucene = LuceneIndex.open(directory, definition, scheduler.resources);
+        builtBytes = lucene.stats().fileBytes();
+      }
+      evicted = null;
+    }
+    return lucene;
+  }
+
+  private void update(LuceneIndex open, boolean hasChanges) throws IOException {
+    if (state instanceof Ready) {
+      builtBytes = open.stats().fileBytes();
+    }
+    if (updater.hasDirtySlots()) {
       reconcile(open);
     }
     if (hasChanges || !requests.isEmpty()) {
-      open.update(List.copyOf(requests));
+      updater.update(open, List.copyOf(requests));
       requests.removeIf(each -> each.result.isDone());
       needsMaintenance = true;
     }
     if (hasChanges) {
       changedNanos = host.nanoTime();
     }
-    boolean isBusy = !restoring && host.nanoTime() - changedNanos < SECOND_NANOS;
+    boolean isBusy = state instanceof Ready && host.nanoTime() - changedNanos < SECOND_NANOS;
     if (needsMaintenance
         && host.nanoTime() - maintainedNanos >= (isBusy ? BUSY_MAINTENANCE_NANOS : SECOND_NANOS)) {
       maintainedNanos = host.nanoTime();
-      needsMaintenance = open.index.maintain(maintainedNanos);
+      needsMaintenance = open.maintain(maintainedNanos);
+      publish(open.stats());
+      if (requests.isEmpty() && !isBusy) {
+        updater.expirations.clear();
+      }
     }
-    if (pending.keyCount() > 0 || open.hasDirtySlots()) {
-      return 0;
-    }
-    if (!requests.isEmpty()) {
-      return RECHECK_NANOS;
-    }
-    if (hasChanges) {
-      return ShardIndexer.BATCH_NANOS;
-    }
-    return needsMaintenance ? SECOND_NANOS : Long.MAX_VALUE;
   }
 
-  private void reconcile(IndexUpdater open) throws IOException {
-    open.reconcile();
+  private void reconcile(LuceneIndex open) throws IOException {
+    updater.reconcile(open);
     needsMaintenance = true;
-    progress = open.progress();
     backlog.recordProgress(host.nanoTime());
     // A build may take half of the headroom, so that it does not make the node reject writes.
-    if (restoring && open.index.stats().fileBytes() - builtBytes > host.diskHeadroomBytes()) {
+    if (!(state instanceof Ready)
+        && open.stats().fileBytes() - builtBytes > host.diskHeadroomBytes()) {
       throw new IOException("the disk has too little space for the index");
     }
-    if (progress == 1 && !pending.slots().equals(SlotSet.ALL)) {
-      restoring = false;
-      error = "";
-    }
-    if (progress == 1) {
+    publish(open.stats());
+    if (updater.progress() == 1) {
       pending.onReconciled();
+    }
+  }
+
+  private synchronized void publish(IndexStats stats) {
+    double progress = updater.progress();
+    boolean isBuilt = progress == 1 && !pending.slots().equals(SlotSet.ALL);
+    state =
+        state instanceof Ready || isBuilt
+            ? new Ready(stats, progress)
+            : new Building(stats, progress == 1 ? 0 : progress, status().error());
+  }
+
+  /** A search that waits for a reconciliation leaves the threads for searches to other indexes. */
+  private void scheduleNext() {
+    boolean isBatchDue = backlog.isBatchDue(pending.keyCount());
+    if (updater.hasDirtySlots()) {
+      schedule(Urgency.BACKLOG, 0);
+    } else if (!requests.isEmpty() && updater.postponed.count() == 0) {
+      schedule(Urgency.SEARCH, pending.keyCount() > 0 ? 0 : RECHECK_NANOS);
+    } else if (isBatchDue) {
+      schedule(Urgency.BACKLOG, 0);
+    } else if (pending.keyCount() > 0) {
+      schedule(Urgency.ROUTINE, BATCH_NANOS);
+    } else if (updater.postponed.count() > 0) {
+      schedule(Urgency.ROUTINE, MEMORY_RECHECK_NANOS);
+    } else if (needsMaintenance) {
+      schedule(Urgency.ROUTINE, SECOND_NANOS);
     }
   }
 
   private void fail(Throwable cause) {
     boolean isRepeated =
-        !error.isEmpty() || host.nanoTime() - failedNanos < backoffNanos + MAX_BACKOFF_NANOS;
+        !status().error().isEmpty()
+            || host.nanoTime() - failedNanos < backoffNanos + MAX_BACKOFF_NANOS;
     backoffNanos = Math.clamp(isRepeated ? 2 * backoffNanos : 0, SECOND_NANOS, MAX_BACKOFF_NANOS);
     failedNanos = host.nanoTime();
     // Other messages may quote a document.
-    error = cause instanceof IOException ? cause.toString() : cause.getClass().getName();
-    progress = 0;
+    String error = cause instanceof IOException ? cause.toString() : cause.getClass().getName();
     rebuilds.incrementAndGet();
-    discardWriter();
+    synchronized (this) {
+      state = new Failed(error, failedNanos + backoffNanos);
+    }
+    discard();
     try {
       IOUtils.rm(directory);
     } catch (IOException e) {
       cause.addSuppressed(e);
     }
     host.failed(definition.name(), cause);
+    schedule(Urgency.QUEUED, backoffNanos);
   }
 
-  private void discardWriter() {
-    IndexUpdater open = updater;
-    updater = null;
-    replaced();
-    if (open != null) {
-      open.index.abort();
+  /** Releases everything without a commit. */
+  private void discard() {
+    pending.addAll();
+    updater.reset();
+    evicted = null;
+    if (lucene != null) {
+      lucene.abort();
+      lucene = null;
     }
   }
 
@@ -251,24 +392,26 @@ public final class ReplicaIndex {
     }
   }
 
-  /** Closes the index, and either commits its files for the next start or deletes them. */
-  void close(boolean keepFiles) {
-    closed = true;
-    memory.addIndexes(-1);
-    failRequests(new CancellationException());
-    IndexUpdater open = updater;
+  private void end(Ending how) {
+    if (isClosed()) {
+      return;
+    }
     try {
-      if (!keepFiles) {
-        discardWriter();
+      if (how == Ending.DELETE_FILES) {
+        discard();
         IOUtils.rm(directory);
-      } else if (open != null) {
-        open.index.close();
-        updater = null;
+      } else if (lucene != null) {
+        lucene.close();
       }
     } catch (IOException | RuntimeException e) {
       host.failed(definition.name(), e);
     } finally {
-      discardWriter();
+      discard();
+      scheduler.memory.addIndexes(-1);
+      synchronized (this) {
+        state = new Closed();
+      }
+      shard.closed(this);
     }
   }
 }

@@ -2,67 +2,78 @@ package io.flotilla.search.replica;
 
 import static java.util.Objects.requireNonNull;
 
-import io.flotilla.search.index.IndexResources;
+import io.flotilla.search.replica.ReplicaIndex.Ending;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.ImportKeys;
 import io.flotilla.statemachine.keyspace.StoredValues;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
-import java.util.Queue;
+import java.util.Set;
+import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.stream.Stream;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.TimeUnit;
 import org.apache.lucene.util.IOUtils;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The indexes of one replica. A write only marks its key as dirty; one thread does everything else,
- * in {@link #step}s.
- *
- * <p>That thread also calls {@link #close}. The other methods are thread-safe.
+ * The indexes of one replica. A write only marks its key as dirty; the steps of the node's {@link
+ * IndexScheduler} do everything else. Thread-safe.
  */
-public final class ShardIndexer implements AutoCloseable {
-  /** While no search waits, changes collect for this long, so that they share a capture. */
-  public static final long BATCH_NANOS = 20_000_000;
+public final class ShardIndexer {
+  final IndexerHost host;
+  final IndexScheduler scheduler;
+
+  /** The indexes that may have a backlog. */
+  final Set<ReplicaIndex> lagging = ConcurrentHashMap.newKeySet();
 
   private final Path directory;
-  private final IndexerHost host;
-  private final IndexResources resources;
-  private final IndexerMemory memory;
   private final Map<Long, ReplicaIndex> byId = new ConcurrentHashMap<>();
-  private final Queue<ReplicaIndex> dropped = new ConcurrentLinkedQueue<>();
-  private volatile List<ReplicaIndex> all = List.of();
-  private boolean listening;
+
+  /** Includes the dropped indexes until their files are deleted. */
+  private final Set<ReplicaIndex> unclosed = ConcurrentHashMap.newKeySet();
+
+  private final CountDownLatch closed = new CountDownLatch(1);
+  private volatile PrefixTable prefixes = new PrefixTable(List.of());
+  private volatile boolean isListening;
+  private volatile boolean isClosing;
 
   /** Creates an indexer without indexes. Each gets a subdirectory that is named by its ID. */
-  public ShardIndexer(
-      Path directory, IndexerHost host, IndexResources resources, IndexerMemory memory) {
+  public ShardIndexer(Path directory, IndexerHost host, IndexScheduler scheduler) {
     this.directory = directory;
     this.host = host;
-    this.resources = resources;
-    this.memory = memory;
+    this.scheduler = scheduler;
   }
 
   /** Sets the definitions, by IDs that are never reused. */
   public synchronized void define(Map<Long, IndexDefinition> definitions) {
-    if (byId.keySet().equals(definitions.keySet())) {
+    if (isClosing || byId.keySet().equals(definitions.keySet())) {
       return;
     }
+    List<ReplicaIndex> all = new ArrayList<>();
+    Map<Long, ReplicaIndex> added = new TreeMap<>();
+    definitions.forEach((id, definition) -> {
+      ReplicaIndex index = byId.get(id);
+      if (index == null) {
+        index = new ReplicaIndex(directory.resolve(id.toString()), definition, this);
+        added.put(id, index);
+      }
+      all.add(index);
+    });
+    prefixes = new PrefixTable(all); // Before a search can start a scan, or it would miss writes.
     for (long id : List.copyOf(byId.keySet())) {
       if (!definitions.containsKey(id)) {
-        dropped.add(requireNonNull(byId.remove(id)));
+        requireNonNull(byId.remove(id)).close(Ending.DELETE_FILES);
       }
     }
-    definitions.forEach((id, definition) ->
-        byId.computeIfAbsent(
-            id,
-            absent ->
-                new ReplicaIndex(
-                    directory.resolve(id.toString()), definition, host, resources, memory)));
-    all = List.copyOf(byId.values());
-    host.changed();
+    unclosed.addAll(added.values());
+    byId.putAll(added);
+    added.values().forEach(ReplicaIndex::reconcileAll);
   }
 
   public @Nullable ReplicaIndex index(long id) {
@@ -71,45 +82,35 @@ public final class ShardIndexer implements AutoCloseable {
 
   /** Reads the files of all indexes on the calling thread, and has the damaged ones rebuilt. */
   public void scrub(IndexScrub.Opener opener) {
-    all.forEach(each -> each.scrub(opener));
+    byId.values().forEach(each -> each.scrub(opener));
   }
 
   /** Whether writes should wait, because they arrive faster than they are indexed. */
   public boolean isBacklogged() {
-    for (ReplicaIndex each : all) {
-      if (each.isBacklogged()) {
-        return true;
+    if (!lagging.isEmpty()) {
+      for (ReplicaIndex each : lagging) {
+        if (each.isBacklogged()) {
+          return true;
+        }
       }
     }
     return false;
   }
 
-  /**
-   * Does a bounded amount of work for each index.
-   *
-   * @return the nanoseconds until the next step is due, unless a change or a request arrives
-   * @throws java.util.concurrent.CancellationException if the replica has closed
-   */
-  public long step() {
-    if (!listening) {
-      listening =
+  /** Must precede an index's first scan. */
+  void listen() {
+    if (!isListening) {
+      isListening =
           host.onLoop(machine -> {
             machine.storedValues().listen(new Changes());
             return true;
           });
     }
-    deleteDropped();
-    long waitNanos = Long.MAX_VALUE;
-    for (ReplicaIndex each : all) {
-      waitNanos = Math.min(waitNanos, each.step());
-    }
-    return waitNanos;
   }
 
   /** Whether an index that it has not closed yet has this directory. */
   public synchronized boolean uses(Path path) {
-    return Stream.concat(all.stream(), dropped.stream())
-        .anyMatch(each -> each.directory.equals(path));
+    return unclosed.stream().anyMatch(each -> each.directory.equals(path));
   }
 
   /** Deletes the directory of a replica or an index that is not open. */
@@ -117,41 +118,58 @@ public final class ShardIndexer implements AutoCloseable {
     IOUtils.rm(path);
   }
 
-  private void deleteDropped() {
-    for (ReplicaIndex each = dropped.peek(); each != null; each = dropped.peek()) {
-      each.close(false);
-      dropped.remove();
+  /** Has later steps commit and close the indexes. */
+  public synchronized void startClosing() {
+    if (!isClosing) {
+      isClosing = true;
+      byId.values().forEach(each -> each.close(Ending.KEEP_FILES));
+      checkClosed();
     }
   }
 
-  /** Commits and closes the indexes. */
-  @Override
-  public void close() {
-    deleteDropped();
-    all.forEach(each -> each.close(true));
+  /** Waits for the end of {@link #startClosing}, and returns whether all indexes are closed. */
+  public boolean awaitClosed(Duration timeout) {
+    try {
+      return closed.await(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  void closed(ReplicaIndex index) {
+    unclosed.remove(index);
+    checkClosed();
+  }
+
+  private void checkClosed() {
+    if (isClosing && unclosed.isEmpty()) {
+      closed.countDown();
+    }
   }
 
   private final class Changes implements StoredValues.Listener {
     @Override
     public void changed(byte[] key, DataType<?> type) {
-      for (ReplicaIndex each : all) {
-        if (type.equals(each.definition.dataType()) && each.definition.covers(key)) {
-          each.pending.addKey(key);
-          host.changed();
-        }
+      if (IndexDefinition.isIndexable(type) && !ImportKeys.isTemporary(key)) {
+        prefixes.forEach(
+            key,
+            index -> {
+              if (type.equals(index.definition.dataType())) {
+                index.changed(key);
+              }
+            });
       }
     }
 
     @Override
     public void cleared(int slot) {
-      all.forEach(each -> each.pending.addSlot(slot));
-      host.changed();
+      byId.values().forEach(each -> each.cleared(slot));
     }
 
     @Override
     public void replaced() {
-      all.forEach(ReplicaIndex::replaced);
-      host.changed();
+      byId.values().forEach(ReplicaIndex::reconcileAll);
     }
   }
 }

@@ -6,8 +6,9 @@
  *   indexer:                                  └─► IndexUpdater ─► LuceneIndex ─► IndexView
  * </pre>
  *
- * <p>Start with {@link io.flotilla.search.replica.ShardIndexer}. The package has no thread or clock
- * of its own, so a simulation can choose every interleaving.
+ * <p>Start with {@link io.flotilla.search.replica.ShardIndexer} and {@link
+ * io.flotilla.search.replica.IndexScheduler}. The package has no thread or clock of its own, so a
+ * simulation can choose every interleaving.
  */
 @NullMarked
 package io.flotilla.search.replica;

@@ -125,6 +125,11 @@ public final class IndexDefinition {
     return false;
   }
 
+  /** Whether any definition can have this {@link #dataType}. */
+  public static boolean isIndexable(DataType<?> type) {
+    return type.equals(DataType.HASH) || type.equals(JsonType.INSTANCE.dataType());
+  }
+
   /** The type of the indexed keys. */
   public DataType<?> dataType() {
     return options.isJson() ? JsonType.INSTANCE.dataType() : DataType.HASH;

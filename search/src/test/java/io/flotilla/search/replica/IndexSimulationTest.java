@@ -168,7 +168,7 @@ final class IndexSimulationTest {
           search(
               replica,
               random.nextInt(3) > 0 ? SimulatedReplica.HASHES : SimulatedReplica.DOCUMENTS);
-      case 2 -> replica.indexer.step();
+      case 2 -> replica.step();
       default -> {}
     }
   }
@@ -209,7 +209,7 @@ final class IndexSimulationTest {
                   .as(query)
                   .isEqualTo(expected);
             }));
-    replica.indexer.step();
+    replica.step();
   }
 
   /** The indexed fields of a key, unless it is absent, has another type or cannot be indexed. */

@@ -3,6 +3,7 @@ package io.flotilla.search.replica;
 import static io.flotilla.search.replica.SimulatedReplica.HASHES;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.search.replica.IndexScheduler.Lane;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.coordinator.DisturbedCluster;
 import io.flotilla.statemachine.log.LogEntry;
@@ -21,6 +22,8 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What a search waits for, and how an index fails. The tag {a} is on shard 2, {b} on shard 0. */
 final class ShardIndexerTest {
@@ -102,7 +105,8 @@ final class ShardIndexerTest {
     cluster.run("HSET d:{a}2 n 1");
     cluster.run("PEXPIRE d:{a}2 1000");
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
-    assertThat(replica.indexer.step()).as("the backlog needs another step").isZero();
+    replica.scheduler.runStep(Lane.SEARCHES);
+    assertThat(view).as("the backlog needs another step").isNotDone();
     cluster.runTransaction(
         List.of("SET {b} 1", "PERSIST d:{a}2"),
         () -> {
@@ -142,6 +146,81 @@ final class ShardIndexerTest {
   }
 
   @Test
+  void indexWithTtlsDoesNotWaitForTheSweepOfOtherKeys() {
+    cluster.run("HSET d:{a}2 n 1");
+    cluster.run("PEXPIRE d:{a}2 5");
+    writeMany(20_000, "'SET', 'x:{a}' .. i, 1, 'PX', 10");
+    cluster.advance(11);
+    CompletableFuture<ShardView> view = request();
+    replica.applyClockEntry();
+    assertThat(keysOf(view)).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void keysThatExpireAfterASearchAreMissingFromTheNextOnes() {
+    cluster.run("PEXPIRE d:{a}1 5");
+    for (String keyAndTtl : List.of("soon 100", "persisted 100", "shortened 5000", "late 5000")) {
+      cluster.run("HSET d:{a}" + keyAndTtl + " 1");
+      cluster.run("PEXPIRE d:{a}" + keyAndTtl);
+    }
+    assertThat(keysAfter(10)).hasSize(4);
+    cluster.run("PERSIST d:{a}persisted");
+    cluster.run("PEXPIRE d:{a}shortened 50");
+    assertThat(keysAfter(100)).containsExactly("d:{a}late", "d:{a}persisted");
+    assertThat(keysAfter(5000)).containsExactly("d:{a}persisted");
+  }
+
+  @Test
+  void searchWaitsOnlyWhileTooManyOfItsOwnKeysHaveExpired() {
+    writeMany(9000, "'HSETEX', 'd:{a}x' .. i, 'PX', 1000, 'FIELDS', 1, 'n', i");
+    cluster.run("PEXPIRE d:{a}1 5");
+    assertThat(keysAfter(10)).hasSize(9000);
+    cluster.advance(1000);
+    CompletableFuture<ShardView> view = request();
+    replica.applyClockEntry();
+    replica.settle();
+    assertThat(view).isNotDone();
+    writeMany(8000, "'DEL', 'd:{a}x' .. i");
+    assertThat(keysOf(view)).isEmpty();
+  }
+
+  private Set<String> keysAfter(long millis) {
+    cluster.advance(millis);
+    CompletableFuture<ShardView> view = request();
+    replica.applyClockEntry();
+    return keysOf(view);
+  }
+
+  @Test
+  void searchWaitsForTheMemoryOfALargeDocumentAndThenFails() {
+    replica.freeBytes = 0;
+    writeMany(1, "'HSET', 'd:{a}1', 'n', 2, 'other', string.rep('x', 2^21)");
+    CompletableFuture<ShardView> view = request();
+    assertThat(view).isNotDone();
+    replica.nanos += TimeUnit.SECONDS.toNanos(3);
+    replica.settle();
+    assertThat(view.exceptionNow()).hasMessageStartingWith("OOM Indexing key `d:{a}1` needs");
+    assertThat(replica.index(HASHES).status())
+        .extracting(IndexStatus::pendingKeys, status -> status.stats().failures())
+        .containsExactly(1, 0L);
+
+    replica.freeBytes = 64 << 20;
+    assertThat(SimulatedReplica.search(HASHES, request().resultNow(), "@n:[2 2]")).hasSize(1);
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"DEL d:{a}2", "HDEL d:{a}2 other", "FLUSHDB"})
+  void searchContinuesOnceTheLargeValueIsGone(String deletion) {
+    writeMany(1, "'HSET', 'd:{a}2', 'other', string.rep('x', 2^21)");
+    replica.freeBytes = 0;
+    replica.restart();
+    CompletableFuture<ShardView> view = request();
+    assertThat(view).isNotDone();
+    writeMany(1, "'" + deletion.replace(" ", "', '") + "'");
+    assertThat(keysOf(view)).doesNotContain("d:{a}2");
+  }
+
+  @Test
   void importedValueIsIndexedOnlyUnderItsFinalName() {
     long id = 3;
     replica.indexer.define(Map.of(id, SimulatedReplica.define("SCHEMA t TAG n NUMERIC")));
@@ -163,13 +242,15 @@ final class ShardIndexerTest {
 
   @Test
   void backlogDelaysWritesOnlyWhileTheIndexerMakesProgress() {
+    replica.idle();
+    assertThat(keysOf(request())).hasSize(1);
     writeMany(9000, "'HSET', 'd:{a}' .. i, 'n', i");
     assertThat(replica.indexer.isBacklogged()).isTrue();
     replica.nanos += TimeUnit.SECONDS.toNanos(4);
     assertThat(replica.indexer.isBacklogged()).isFalse();
-    replica.indexer.step();
+    replica.step();
     assertThat(replica.indexer.isBacklogged()).isTrue();
-    replica.indexer.step();
+    replica.step();
     assertThat(replica.indexer.isBacklogged()).isFalse();
     replica.restart(); // The scan of one large slot takes many captures.
     assertThat(keysOf(request())).hasSize(9000);

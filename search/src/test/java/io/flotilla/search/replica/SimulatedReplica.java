@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexingHeap;
+import io.flotilla.search.replica.IndexScheduler.Lane;
 import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
@@ -19,11 +20,14 @@ import io.flotilla.statemachine.transcripts.Notation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 
 /** The indexer of one shard, with an index of hashes and one of JSON documents. */
@@ -42,18 +46,42 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   long nanos;
   boolean diskFull;
 
+  /** The memory that a large document can reserve. */
+  long freeBytes = Long.MAX_VALUE;
+
+  /** The duration of a task on the shard loop. */
+  long captureNanos;
+
+  long usedBytes;
+  final IndexScheduler scheduler;
+
   private final DisturbedCluster cluster;
-  private final IndexResources resources =
-      new IndexResources(IndexingHeap.of(16 << 20), () -> false);
-  private final IndexerMemory memory;
+  private final IndexResources resources;
   private CompletableFuture<Boolean> clockEntry = CompletableFuture.completedFuture(true);
 
   SimulatedReplica(DisturbedCluster cluster, int shard, Path root, long memoryBytes) {
+    this(cluster, shard, root, memoryBytes, 16 << 20);
+  }
+
+  SimulatedReplica(
+      DisturbedCluster cluster, int shard, Path root, long memoryBytes, long luceneBytes) {
     this.cluster = cluster;
     this.shard = shard;
     this.directory = root.resolve("shard" + shard);
-    this.memory = new IndexerMemory(IndexingHeap.of(memoryBytes));
+    this.resources = new IndexResources(heap(luceneBytes), () -> false);
+    this.scheduler = new IndexScheduler(resources, heap(memoryBytes), this::nanoTime);
     this.indexer = open();
+  }
+
+  private IndexingHeap heap(long bytes) {
+    return new IndexingHeap(
+        bytes,
+        () -> bytes,
+        delta -> usedBytes += delta,
+        () -> {
+          AtomicLong held = new AtomicLong();
+          return new IndexingHeap.Lease(more -> held.addAndGet(more) <= freeBytes, () -> {});
+        });
   }
 
   static IndexDefinition define(String arguments) {
@@ -61,14 +89,14 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   }
 
   private ShardIndexer open() {
-    ShardIndexer opened = new ShardIndexer(directory, this, resources, memory);
+    ShardIndexer opened = new ShardIndexer(directory, this, scheduler);
     opened.define(DEFINITIONS);
     return opened;
   }
 
   /** The files become stale, because the new indexer listens only from its first step. */
   void restart() {
-    indexer.close();
+    closeIndexer();
     indexer = open();
   }
 
@@ -82,10 +110,34 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
     return view;
   }
 
-  /** Runs the steps that need no log entry. */
+  private void closeIndexer() {
+    indexer.startClosing();
+    settle();
+    assertThat(indexer.awaitClosed(Duration.ZERO)).isTrue();
+  }
+
+  /** Lets a batch of changes collect, and runs a step of each lane. */
+  void step() {
+    nanos += ReplicaIndex.BATCH_NANOS;
+    scheduler.runStep(Lane.SEARCHES);
+    scheduler.runStep(Lane.BACKGROUND);
+  }
+
+  /** Lets a batch of changes collect, and runs the steps that are due. */
   void settle() {
-    for (int steps = 0; indexer.step() == 0; steps++) {
+    nanos += ReplicaIndex.BATCH_NANOS;
+    for (int steps = 0;
+        scheduler.runStep(Lane.SEARCHES) || scheduler.runStep(Lane.BACKGROUND);
+        steps++) {
       assertThat(steps).as("steps without an end").isLessThan(10_000);
+    }
+  }
+
+  /** Runs the maintenance until the indexes have committed. */
+  void idle() {
+    for (int minutes = 0; minutes < 3; minutes++) {
+      nanos += TimeUnit.MINUTES.toNanos(1);
+      settle();
     }
   }
 
@@ -133,6 +185,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
 
   @Override
   public <T> T onLoop(Function<ShardStateMachine, T> function) {
+    nanos += captureNanos;
     return function.apply(cluster.leader(shard));
   }
 
@@ -158,7 +211,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   }
 
   @Override
-  public void changed() {}
+  public void postponed(String index) {}
 
   @Override
   public void failed(String index, Throwable cause) {
@@ -167,7 +220,8 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
 
   @Override
   public void close() throws IOException {
-    indexer.close();
+    closeIndexer();
     resources.close();
+    assertThat(usedBytes).as("memory that is still reserved").isZero();
   }
 }

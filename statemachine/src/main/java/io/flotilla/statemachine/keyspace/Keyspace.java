@@ -1213,6 +1213,10 @@ public final class Keyspace {
     occupied[slot >>> 6] &= ~(1L << slot);
   }
 
+  @Nullable SlotTable maybeTable(int slot) {
+    return tables[slot];
+  }
+
   SlotTable table(int slot) {
     SlotTable table = tables[slot];
     if (table == null) {

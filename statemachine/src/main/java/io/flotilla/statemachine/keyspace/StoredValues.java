@@ -4,9 +4,9 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
-import java.util.List;
 import java.util.OptionalLong;
 import java.util.function.BiPredicate;
+import java.util.function.ObjLongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -105,9 +105,38 @@ public final class StoredValues {
     return OptionalLong.empty();
   }
 
-  /** See {@link Keyspace#due}. Hidden slots are left out. */
-  public List<byte[]> due(long nowMillis, int limit) {
-    return keyspace().expiryIndex().due(nowMillis, limit);
+  /** See {@link Copy#dueMillis}. */
+  public long dueMillis(byte[] key) {
+    KeyEntry entry = keyspace().find(key);
+    return entry == null ? Long.MAX_VALUE : orMax(entry.dueMillis());
+  }
+
+  /**
+   * Visits a slot's keys of one type that are due by this time, with their due times.
+   *
+   * @return the number of due keys of all types
+   */
+  public int forEachDue(int slot, DataType<?> type, long millis, ObjLongConsumer<byte[]> visitor) {
+    SlotTable table = keyspace().maybeTable(slot);
+    if (table == null || table.expiry == null || table.expiry.expiresAtMillis() > millis) {
+      return 0;
+    }
+    int[] count = {0};
+    table.expiry.heap.due(
+        millis,
+        Integer.MAX_VALUE,
+        range -> {
+          for (int i = 0; i < range.size; i++) {
+            if (orMax(range.dueMillis(i)) <= millis) {
+              count[0]++;
+              KeyEntry entry = range.at(i);
+              if (entry.type().equals(type)) {
+                visitor.accept(entry.key(), range.dueMillis(i));
+              }
+            }
+          }
+        });
+    return count[0];
   }
 
   private Keyspace keyspace() {
