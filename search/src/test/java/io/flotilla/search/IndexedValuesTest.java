@@ -1,10 +1,12 @@
 package io.flotilla.search;
 
 import static io.flotilla.search.SimulatedShards.blob;
+import static java.util.stream.Collectors.joining;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import java.nio.file.Path;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -77,5 +79,16 @@ final class IndexedValuesTest {
     assertThat(nearest(9, "aaaaaaaa")).containsExactly("2", "a", "d", "0", "b", "d", "inf");
     assertThat(nearest(9, blob(0, 0))).containsExactly("2", "b", "d", "1", "a", "d", "inf");
     assertThat(shards.call("FT.SEARCH i * NOCONTENT")).containsExactly("3", "a", "b", "nan");
+  }
+
+  @Test
+  void vectorMayHave8192Dimensions() {
+    shards.call(
+        "FT.CREATE i ON JSON SCHEMA $ AS v VECTOR FLAT 6 TYPE INT8 DIM 8192 DISTANCE_METRIC L2");
+    shards.call(
+        "JSON.SET a $ ?",
+        IntStream.range(0, 8192).mapToObj(i -> "1").collect(joining(",", "[", "]")));
+
+    assertThat(nearest(1, "\0".repeat(8192))).containsExactly("1", "a", "d", "8192");
   }
 }

@@ -60,7 +60,6 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "Raft detects failures, not gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
-    register("create a second index, and switch to it with FT.ALIASUPDATE", "ft.alter");
     register("use FT.SEARCH with a filter and KNN", "ft.hybrid");
     register("SLOWLOG shows slow queries", "ft.explain", "ft.explaincli", "ft.profile");
     register("pass DIALECT and TIMEOUT with each query", "ft.config");
@@ -91,6 +90,7 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "replicaof",
         "slaveof",
         "cluster|saveconfig");
+    register("it needs feature level 6; run 'flotilla upgrade finalize'", "ft.alter");
     // Only at the cluster port: see PortGate.
     register("a cluster has one database", "swapdb");
   }

@@ -85,10 +85,10 @@ final class ClusterIndexes {
       throw new CommandException(
           migrationRun == 0 ? MigrationFence.READ_ONLY : MigrationFence.STALE_RUN);
     }
-    indexes.validate();
+    indexes.validate(before.getFeatureLevel());
     ReplaceSearchIndexes request =
         ReplaceSearchIndexes.newBuilder()
-            .addAllIndexes(indexes.all())
+            .addAllIndexes(SearchIndexRegistry.abbreviate(indexes.all(), before))
             .setChange(ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE))
             .setIfLastChange(SearchIndexRegistry.lastChange(before.getSearchChangesList()))
             .setMigrationRun(migrationRun)

@@ -22,20 +22,18 @@ final class IndexCatalog {
   private static final Logger log = LoggerFactory.getLogger(IndexCatalog.class);
 
   /** The indexes at one metadata version, with their definitions by ID. */
-  record Contents(long version, List<Index> indexes, Map<Long, IndexDefinition> definitions) {
+  record Contents(
+      long version,
+      List<Index> indexes,
+      Map<Long, IndexDefinition> definitions,
+      Map<String, Index> byName) {
     @Nullable Index find(String nameOrAlias) {
-      for (Index index : indexes) {
-        if (index.definition().name().equals(nameOrAlias)
-            || index.aliases().contains(nameOrAlias)) {
-          return index;
-        }
-      }
-      return null;
+      return byName.get(nameOrAlias);
     }
   }
 
   private final Supplier<MetadataState> metadata;
-  private volatile Contents contents = new Contents(-1, List.of(), Map.of());
+  private volatile Contents contents = new Contents(-1, List.of(), Map.of(), Map.of());
 
   IndexCatalog(Supplier<MetadataState> metadata) {
     this.metadata = metadata;
@@ -73,7 +71,12 @@ final class IndexCatalog {
         definitions.put(stored.getId(), definition);
       }
     }
-    Contents fresh = new Contents(state.getVersion(), List.copyOf(indexes), definitions);
+    Map<String, Index> byName = new HashMap<>();
+    for (Index index : indexes) {
+      byName.put(index.definition().name(), index);
+      index.aliases().forEach(alias -> byName.put(alias, index));
+    }
+    Contents fresh = new Contents(state.getVersion(), List.copyOf(indexes), definitions, byName);
     contents = fresh;
     return fresh;
   }

@@ -17,6 +17,7 @@ import io.flotilla.node.session.KeyDeletion;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.SearchIndex;
+import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -46,6 +47,11 @@ final class IndexCommands {
                       .summary("Creates a search index on every shard.")
                       .flags(WRITE, DENYOOM)
                       .arity(-2),
+                  spec("FT.ALTER index SCHEMA ADD field type [option ...] [field type [option ...] ...]")
+                      .level(FeatureLevel.MANY_INDEXES)
+                      .summary("Adds fields to an index, and rebuilds it.")
+                      .flags(WRITE, DENYOOM)
+                      .arity(-5),
                   spec("FT.DROPINDEX index [DD]")
                       .since("2.0.0")
                       .summary("Deletes an index, and with DD its documents.")
@@ -66,13 +72,15 @@ final class IndexCommands {
                       .flags(WRITE),
                   spec("FT.ALIASDEL alias").summary("Deletes an alias.").flags(WRITE))));
 
-  private static final String UNKNOWN_INDEX = "Unknown index name";
-
   /** A request, with the state that its session had when it started. */
   private record Call(
       Session session, ClientRequest request, Permissions permissions, int database) {
     ByteString argument(int position) {
       return UnsafeByteOperations.unsafeWrap(request.arguments()[position]);
+    }
+
+    List<byte[]> argumentsFrom(int position) {
+      return Arrays.asList(request.arguments()).subList(position, request.arguments().length);
     }
 
     void requireAccess(Index index, boolean write) {
@@ -81,6 +89,11 @@ final class IndexCommands {
 
     boolean mayRead(Index index) {
       return index.isReadableBy(permissions, request.entry().command(), request.arguments());
+    }
+
+    /** Returns the index that the first argument names. */
+    Index require(IndexSet set) {
+      return require(set.find(argument(1)), MissingIndex.error(session.client().libraryName()));
     }
 
     /** Returns the index if it exists and the user may read all of its keys. */
@@ -132,6 +145,7 @@ final class IndexCommands {
   void bind(CommandRegistry.Bindings bindings) {
     bindings
         .run("ft.create", new Runner(this::create))
+        .run("ft.alter", new Runner(this::alter))
         .run("ft.dropindex", new Runner(call -> drop(call, hasOption(call, "DD"))))
         .run("ft.drop", new Runner(call -> drop(call, !hasOption(call, "KEEPDOCS"))))
         .run("ft._list", new Runner(this::list))
@@ -145,16 +159,7 @@ final class IndexCommands {
     if (call.database() != Databases.FIRST) {
       return Reply.error("Cannot create index on db != 0");
     }
-    byte[][] argv = call.request().arguments();
-    List<byte[]> arguments = Arrays.asList(argv).subList(2, argv.length);
-    call.requireAccess(
-        new Index(0, IndexDefinition.parse(Ascii.text(argv[1]), arguments), List.of()),
-        /* write= */ false);
-    SearchIndex index =
-        SearchIndex.newBuilder()
-            .setName(call.argument(1))
-            .addAllArguments(arguments.stream().map(ByteString::copyFrom).toList())
-            .build();
+    SearchIndex index = define(call, call.argument(1), call.argumentsFrom(2));
     change(set -> {
       if (set.find(index.getName()) != null) {
         throw new CommandException("Index already exists");
@@ -162,6 +167,34 @@ final class IndexCommands {
       set.define(index);
     });
     return Reply.OK;
+  }
+
+  /** Replaces the definition. The aliases remain, and the replicas build the index again. */
+  private Reply alter(Call call) {
+    byte[][] argv = call.request().arguments();
+    if (Ascii.equalsIgnoreCase(argv[2], "SKIPINITIALSCAN")) {
+      throw SearchErrors.unsupported("SKIPINITIALSCAN");
+    }
+    if (!Ascii.equalsIgnoreCase(argv[2], "SCHEMA") || !Ascii.equalsIgnoreCase(argv[3], "ADD")) {
+      throw new CommandException("Unknown argument: expected SCHEMA ADD");
+    }
+    change(set -> {
+      IndexDefinition old = call.require(set).definition();
+      ByteString name = ByteString.copyFrom(Ascii.bytes(old.name()));
+      set.define(define(call, name, old.argumentsWith(call.argumentsFrom(4))));
+    });
+    return Reply.OK;
+  }
+
+  private SearchIndex define(Call call, ByteString name, List<byte[]> arguments) {
+    SearchIndex index =
+        SearchIndex.newBuilder()
+            .setName(name)
+            .addAllArguments(arguments.stream().map(ByteString::copyFrom).toList())
+            .build();
+    call.requireAccess(
+        IndexSet.parseNew(index, cluster.metadata().getFeatureLevel()), /* write= */ false);
+    return index;
   }
 
   /** redis-py sends an empty argument in place of a missing option. */
@@ -181,10 +214,10 @@ final class IndexCommands {
   /** Deletes the documents first, so that a retry completes an interrupted command. */
   private Reply drop(Call call, boolean withDocuments) {
     if (!withDocuments) {
-      change(set -> set.remove(call.require(set.find(call.argument(1)), UNKNOWN_INDEX).id()));
+      change(set -> set.remove(call.require(set).id()));
       return Reply.OK;
     }
-    Index index = call.require(indexes.read().find(call.argument(1)), UNKNOWN_INDEX);
+    Index index = call.require(indexes.read());
     call.requireAccess(index, /* write= */ true);
     if (call.database() != Databases.FIRST) {
       return Reply.error("Cannot delete the documents of an index on db != 0");
@@ -221,17 +254,19 @@ final class IndexCommands {
   }
 
   private Reply list(Call call) {
+    var unused = indexes.read(); // The catalog then has every acknowledged change.
     return new Reply.Set(
-        indexes.read().all().stream()
-            .filter(index -> call.mayRead(IndexSet.parse(index)))
-            .map(index -> Reply.bulk(index.getName().toByteArray()))
+        search.catalog().all().stream()
+            .filter(call::mayRead)
+            .map(index -> Reply.bulk(Ascii.bytes(index.definition().name())))
             .toList());
   }
 
   private Reply setAlias(Call call, boolean mayMove) {
     ByteString alias = call.argument(1);
     change(set -> {
-      call.require(set.named(call.argument(2)), UNKNOWN_INDEX + " (or name is an alias itself)");
+      call.require(
+          set.named(call.argument(2)), MissingIndex.ERROR + " (or name is an alias itself)");
       if (set.named(alias) != null) {
         throw new CommandException("Alias conflicts with an existing index name");
       }

@@ -50,7 +50,7 @@ public final class IndexImport implements IndexLoader {
       if (options.getCheckOnly()) {
         IndexSet next = new IndexSet(checked);
         add(index, next);
-        next.validate();
+        next.validate(cluster.metadata().getFeatureLevel());
         checked = next.all();
       } else {
         new ClusterIndexes(cluster, 0).change(set -> add(index, set));
@@ -67,8 +67,8 @@ public final class IndexImport implements IndexLoader {
   /** Throws if this cluster cannot have the index, whatever other indexes it has. */
   static void check(SearchIndex index, MetadataState state) {
     ClusterIndexes.requireLevel(state);
-    new IndexSet(List.of(index)).validate();
-    IndexSet.parse(index);
+    new IndexSet(List.of(index)).validate(state.getFeatureLevel());
+    IndexSet.parseNew(index, state.getFeatureLevel());
   }
 
   static String describe(SearchIndex index, CommandException rejection) {

@@ -39,6 +39,16 @@ final class IndexSet {
         index.getAliasesList().stream().map(alias -> alias.toString(ISO_8859_1)).toList());
   }
 
+  /** Like {@link #parse}, for a new definition, which all nodes at this level must support. */
+  static Index parseNew(SearchIndex index, int featureLevel) {
+    Index parsed = parse(index);
+    if (parsed.definition().featureLevel() > featureLevel) {
+      throw new CommandException(
+          "ERR this definition requires a newer feature level; run 'flotilla upgrade finalize'");
+    }
+    return parsed;
+  }
+
   List<SearchIndex> all() {
     return List.copyOf(byName.values());
   }
@@ -104,8 +114,8 @@ final class IndexSet {
   }
 
   /** Throws if a cluster cannot have these indexes together. */
-  void validate() {
-    String error = SearchIndexRegistry.validate(all());
+  void validate(int featureLevel) {
+    String error = SearchIndexRegistry.validate(all(), featureLevel);
     if (error != null) {
       throw new CommandException("ERR " + error);
     }

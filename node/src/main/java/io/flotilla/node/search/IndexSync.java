@@ -23,7 +23,7 @@ public final class IndexSync {
     for (SearchIndex index : request.getIndexesList()) {
       try {
         IndexImport.check(index, cluster.metadata());
-        wanted = with(wanted, index);
+        wanted = with(wanted, index, cluster.metadata().getFeatureLevel());
       } catch (CommandException e) {
         response.addProblems(IndexImport.describe(index, e));
       }
@@ -34,13 +34,14 @@ public final class IndexSync {
     return response.build();
   }
 
-  private static List<SearchIndex> with(List<SearchIndex> others, SearchIndex index) {
+  private static List<SearchIndex> with(
+      List<SearchIndex> others, SearchIndex index, int featureLevel) {
     IndexSet set = new IndexSet(others);
     if (set.named(index.getName()) != null) {
       throw new CommandException("ERR the masters have different definitions of it");
     }
     set.define(index);
-    set.validate();
+    set.validate(featureLevel);
     return set.all();
   }
 

@@ -59,6 +59,7 @@ final class QueryCommands {
       byte[][] argv,
       Permissions permissions,
       boolean resp3,
+      String libraryName,
       BooleanSupplier isAbandoned) {}
 
   QueryCommands(NodeSearch search, MetadataEditor metadata) {
@@ -98,6 +99,7 @@ final class QueryCommands {
               request.arguments(),
               session.context().registry().authenticator().permissions(session),
               session.client().protocol() == Protocol.RESP3,
+              session.client().libraryName(),
               session
                   .feature(
                       Abandonment.class,
@@ -157,7 +159,7 @@ final class QueryCommands {
     if (index == null) {
       throw new CommandException(
           call.command.fullName().equals("ft.info")
-              ? "Unknown index name"
+              ? MissingIndex.error(call.libraryName)
               : name.substring(0, Math.min(name.length(), MAX_ECHOED_NAME)) + ": no such index");
     }
     index.requireAccess(call.permissions, call.command, call.argv, false);

@@ -1,6 +1,7 @@
 package io.flotilla.node.search;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.session.RespClient;
@@ -11,6 +12,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import java.util.List;
 import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -60,6 +62,53 @@ final class IndexCommandsTest {
   }
 
   @Test
+  void clusterHasAThousandIndexes() {
+    IntStream.range(0, 1024).forEach(i -> create("a" + i));
+    assertError("FT.CREATE b SCHEMA f TAG", "ERR a cluster can have at most 1024 search indexes");
+  }
+
+  @Test
+  void alterAppendsFieldsAndKeepsAliases() {
+    create("a");
+    long id = stored().getFirst().getId();
+    client.expect("FT.ALIASADD x a", "OK").expect("FT.ALTER x SCHEMA ADD g TEXT n NUMERIC", "OK");
+    assertError("FT.ALTER a SCHEMA ADD g TAG", "Duplicate field in schema - g");
+    assertError("FT.ALTER a SCHEMA ADD SORTABLE", "Expected a field after ADD");
+    assertError("FT.ALTER a SCHEMA ADD SORTABLE h TAG", "Expected a field after ADD");
+    assertError("FT.ALTER a SCHEMA DROP g", "Unknown argument: expected SCHEMA ADD");
+    assertError("FT.ALTER b SCHEMA ADD h TAG", "Unknown index name");
+
+    assertThat(stored()).hasSize(1);
+    Index altered = IndexSet.parse(stored().getFirst());
+    assertThat(altered.id()).isNotEqualTo(id);
+    assertThat(altered.aliases()).containsExactly("x");
+    assertThat(altered.definition().fields())
+        .map(field -> field.name())
+        .containsExactly("f", "g", "n");
+  }
+
+  @Test
+  void level5HasNeitherAlterNorLongVectors() {
+    String create = "FT.CREATE v SCHEMA v VECTOR FLAT 6 TYPE INT8 DISTANCE_METRIC L2 DIM 4097";
+    client.expect(create, "OK");
+    assertThatThrownBy(() -> IndexSet.parseNew(stored().getFirst(), FeatureLevel.SEARCH))
+        .hasMessageContaining("upgrade finalize");
+    node.featureLevel = FeatureLevel.SEARCH;
+    node.publish(1);
+
+    assertThat(client.call("FT.ALTER v SCHEMA ADD g TAG")).contains("upgrade finalize");
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"SE.Redis", "Redis.OM(.NET_v0.7)", "valkey-py"})
+  void missingIndexHasTheWordsThatALibraryExpects(String library) {
+    client.expect("CLIENT SETINFO lib-name " + library, "OK");
+    assertThat(List.of(client.call("FT.INFO a"), client.call("FT.DROPINDEX a")))
+        .allSatisfy(error ->
+            assertThat(error).contains("Unknown index name", "Unknown Index name", "not found"));
+  }
+
+  @Test
   void aliasesShareTheNamesOfIndexesAndEndWithThem() {
     create("a");
     create("b");
@@ -89,6 +138,7 @@ final class IndexCommandsTest {
             "FT.CREATE c SCHEMA f TAG",
             "FT.CREATE c PREFIX 2 a: b: SCHEMA f TAG",
             "FT.DROPINDEX x",
+            "FT.ALTER x SCHEMA ADD g TAG",
             "FT.DROPINDEX a DD",
             "FT.DROP a",
             "FT.ALIASADD y b",

@@ -88,7 +88,7 @@ final class IndexImportTest {
     for (int i = 1; i < MetadataLimits.MAX_SEARCH_INDEXES; i++) {
       assertThat(check.load(index("a" + i, "TAG").toByteArray())).isNull();
     }
-    assertThat(check.load(index("b", "TAG").toByteArray())).contains("at most 128");
+    assertThat(check.load(index("b", "TAG").toByteArray())).contains("at most 1024");
   }
 
   @Test

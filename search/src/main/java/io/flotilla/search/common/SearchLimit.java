@@ -4,7 +4,7 @@ package io.flotilla.search.common;
 public enum SearchLimit {
   DEFINITION_BYTES(64 << 10, "bytes in an index definition"),
   FIELDS(256, "fields in an index"),
-  DIMENSIONS(4096, "vector dimensions"),
+  DIMENSIONS(32_768, "vector dimensions"),
   GRAPH_LINKS(128, "links per vector (M)"),
   CANDIDATES(3200, "candidates (EF_CONSTRUCTION or EF_RUNTIME)"),
   NEIGHBORS(10_000, "nearest neighbors"),

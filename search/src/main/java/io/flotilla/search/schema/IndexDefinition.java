@@ -9,6 +9,7 @@ import io.flotilla.search.expression.Expression;
 import io.flotilla.search.expression.ExpressionParser;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.ImportKeys;
 import io.flotilla.statemachine.modules.json.JsonType;
@@ -19,12 +20,16 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The definition of an index, as {@code FT.CREATE} gave it. Immutable. */
 public final class IndexDefinition {
   /** The FILTER expression, and the properties that make up its row. */
   public record Filter(Expression expression, List<Property> properties) {}
+
+  private static final int MAX_DIMENSIONS_AT_LEVEL_5 = 4096;
 
   private final String name;
   private final List<byte[]> arguments;
@@ -90,6 +95,34 @@ public final class IndexDefinition {
               throw SearchErrors.unknown("parameter", parameter);
             });
     return new Filter(expression, List.copyOf(properties));
+  }
+
+  /**
+   * The arguments of this definition with further fields.
+   *
+   * @throws CommandException if those are invalid
+   */
+  public List<byte[]> argumentsWith(List<byte[]> newFields) {
+    List<byte[]> all = Stream.concat(arguments.stream(), newFields.stream()).toList();
+    Optional<String> firstAdded =
+        parse(name, all).fields().stream()
+            .skip(fields.size())
+            .findFirst()
+            .map(field -> field.path().identifier());
+    // A leading option would change the last field instead.
+    if (!firstAdded.equals(Optional.of(Ascii.text(newFields.getFirst())))) {
+      throw new CommandException("Expected a field after ADD");
+    }
+    return all;
+  }
+
+  /** The lowest feature level at which all nodes accept this definition. */
+  public int featureLevel() {
+    boolean hasLongVectors =
+        fields.values().stream()
+            .filter(field -> field.type() == FieldType.VECTOR)
+            .anyMatch(field -> field.vector().dimensions() > MAX_DIMENSIONS_AT_LEVEL_5);
+    return hasLongVectors ? FeatureLevel.MANY_INDEXES : FeatureLevel.SEARCH;
   }
 
   /** The name, with one character per byte. */

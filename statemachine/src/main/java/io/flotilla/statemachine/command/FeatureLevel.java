@@ -248,6 +248,9 @@ public final class FeatureLevel {
    */
   public static final int LISTINGS_WAIT = 6;
 
+  /** More search indexes, changes that name the others by ID, longer vectors, and FT.ALTER. */
+  public static final int MANY_INDEXES = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 

@@ -52,8 +52,11 @@ public final class MetadataLimits {
    */
   public static final int MAX_DELETED_LIBRARIES = 64;
 
-  /** Search indexes. Every replica has a directory and open files for each. */
-  public static final int MAX_SEARCH_INDEXES = 128;
+  /** Search indexes. Every replica has a directory for each. */
+  public static final int MAX_SEARCH_INDEXES = 1024;
+
+  /** The same below {@code FeatureLevel.MANY_INDEXES}. */
+  static final int MAX_SEARCH_INDEXES_AT_LEVEL_5 = 128;
 
   /** Aliases of all search indexes together. */
   public static final int MAX_SEARCH_ALIASES = 1024;
@@ -62,8 +65,8 @@ public final class MetadataLimits {
   public static final int MAX_SEARCH_NAME_BYTES = 1024;
 
   /**
-   * Total bytes of all index definitions. They are replicated in one entry, like the libraries, and
-   * are part of every metadata record in an archive. A typical definition has less than 1 KiB.
+   * Total bytes of all index definitions. They may be replicated in one entry, like the libraries,
+   * and are part of every metadata record in an archive. A typical definition has less than 1 KiB.
    */
   public static final int MAX_SEARCH_BYTES = 1024 * 1024;
 

@@ -8,7 +8,9 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
@@ -30,8 +32,20 @@ public final class SearchIndexRegistry {
     if (featureLevel < FeatureLevel.SEARCH) {
       return results.invalid("search indexes require feature level " + FeatureLevel.SEARCH);
     }
+    Map<Long, SearchIndex> byId = byId(indexes);
+    List<SearchIndex> wanted = request.getIndexesList();
+    if (featureLevel >= FeatureLevel.MANY_INDEXES) {
+      // An outdated request may refer to dropped indexes. It gets its result below.
+      wanted =
+          request.getIfLastChange() != lastChange(changes)
+              ? List.of()
+              : wanted.stream()
+                  .map(each ->
+                      each.getName().isEmpty() ? byId.getOrDefault(each.getId(), each) : each)
+                  .toList();
+    }
     String error =
-        request.getChange() == 0 ? "a change requires an ID" : validate(request.getIndexesList());
+        request.getChange() == 0 ? "a change requires an ID" : validate(wanted, featureLevel);
     if (error != null) {
       return results.invalid(error);
     }
@@ -45,15 +59,15 @@ public final class SearchIndexRegistry {
       return results.conflict("a live migration has started or ended");
     }
     List<Long> newIds =
-        request.getIndexesList().stream()
-            .filter(each -> !exists(each))
+        wanted.stream()
+            .filter(each -> !hasSameDefinition(each, byId.get(each.getId())))
             .map(SearchIndex::getId)
             .toList();
     if (!newIds.isEmpty() && !newIds.equals(List.of(0L))) {
       return results.invalid("a change may create one index, which must have no ID");
     }
     indexes =
-        request.getIndexesList().stream()
+        wanted.stream()
             .map(each -> each.getId() == 0 ? each.toBuilder().setId(index).build() : each)
             .sorted(Comparator.comparing(SearchIndex::getName, NAME_ORDER))
             .toList();
@@ -64,12 +78,30 @@ public final class SearchIndexRegistry {
     return results.applied(index);
   }
 
-  private boolean exists(SearchIndex index) {
-    return indexes.stream()
-        .anyMatch(each ->
-            each.getId() == index.getId()
-                && each.getName().equals(index.getName())
-                && each.getArgumentsList().equals(index.getArgumentsList()));
+  private static boolean hasSameDefinition(SearchIndex index, @Nullable SearchIndex stored) {
+    return stored != null
+        && stored.getName().equals(index.getName())
+        && stored.getArgumentsList().equals(index.getArgumentsList());
+  }
+
+  /** The indexes for a request, in which those that are unchanged have only their IDs. */
+  public static List<SearchIndex> abbreviate(List<SearchIndex> wanted, MetadataState before) {
+    if (before.getFeatureLevel() < FeatureLevel.MANY_INDEXES) {
+      return wanted;
+    }
+    Map<Long, SearchIndex> byId = byId(before.getSearchIndexesList());
+    return wanted.stream()
+        .map(each ->
+            each.equals(byId.get(each.getId()))
+                ? SearchIndex.newBuilder().setId(each.getId()).build()
+                : each)
+        .toList();
+  }
+
+  private static Map<Long, SearchIndex> byId(List<SearchIndex> indexes) {
+    Map<Long, SearchIndex> byId = new TreeMap<>();
+    indexes.forEach(each -> byId.put(each.getId(), each));
+    return byId;
   }
 
   /** The {@code if_last_change} of the change that follows these. */
@@ -78,9 +110,13 @@ public final class SearchIndexRegistry {
   }
 
   /** Returns why a cluster cannot have these indexes together, or null if it can. */
-  public static @Nullable String validate(List<SearchIndex> all) {
-    if (all.size() > MetadataLimits.MAX_SEARCH_INDEXES) {
-      return "a cluster can have at most " + MetadataLimits.MAX_SEARCH_INDEXES + " search indexes";
+  public static @Nullable String validate(List<SearchIndex> all, int featureLevel) {
+    int maxIndexes =
+        featureLevel < FeatureLevel.MANY_INDEXES
+            ? MetadataLimits.MAX_SEARCH_INDEXES_AT_LEVEL_5
+            : MetadataLimits.MAX_SEARCH_INDEXES;
+    if (all.size() > maxIndexes) {
+      return "a cluster can have at most " + maxIndexes + " search indexes";
     }
     List<ByteString> names = new ArrayList<>();
     all.forEach(each -> names.addAll(each.getAliasesList()));

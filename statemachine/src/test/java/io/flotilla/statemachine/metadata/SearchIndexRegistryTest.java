@@ -72,6 +72,28 @@ final class SearchIndexRegistryTest {
   }
 
   @Test
+  void changeNamesUnchangedIndexesByTheirIdsFromLevel6() {
+    SearchIndex reference = SearchIndex.newBuilder().setId(1).build();
+    apply(replace(0, 1, index(0, "a", "x")));
+    List<SearchIndex> wanted = List.of(index(1, "a", "x"), index(0, "b"));
+    assertThat(SearchIndexRegistry.abbreviate(wanted, machine.state())).isEqualTo(wanted);
+    assertThat(apply(replace(1, 2, reference))).isInstanceOf(ApplyResult.Invalid.class);
+
+    machine =
+        MetadataStateMachine.of(
+            machine.state().toBuilder().setFeatureLevel(FeatureLevel.MANY_INDEXES).build());
+    assertThat(SearchIndexRegistry.abbreviate(wanted, machine.state()))
+        .containsExactly(reference, index(0, "b"));
+    apply(replace(1, 2, reference, index(0, "b")));
+    assertThat(machine.state().getSearchIndexesList())
+        .containsExactly(index(1, "a", "x"), index(3, "b"));
+    apply(replace(2, 3));
+    assertThat(apply(replace(1, 2, reference))).isInstanceOf(ApplyResult.Already.class);
+    assertThat(apply(replace(2, 4, reference))).isInstanceOf(ApplyResult.Conflict.class);
+    assertThat(apply(replace(3, 4, reference))).isInstanceOf(ApplyResult.Invalid.class);
+  }
+
+  @Test
   void liveMigrationExcludesOtherWriters() {
     apply(
         MetadataEntry.newBuilder()
