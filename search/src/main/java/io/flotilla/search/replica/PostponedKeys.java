@@ -30,11 +30,13 @@ final class PostponedKeys {
     return count;
   }
 
+  /** An attempt ends at the first shortage, so a repeated one raises the estimate by a quarter. */
   void add(byte[] key, long neededBytes, long nowNanos) {
     keys.merge(
         ByteBuffer.wrap(key),
         new Shortage(neededBytes, nowNanos),
-        (first, latest) -> new Shortage(latest.neededBytes, first.sinceNanos));
+        (first, latest) ->
+            new Shortage(Math.max(neededBytes, neededBytes + neededBytes / 4), first.sinceNanos));
     count = keys.size();
   }
 
@@ -70,8 +72,8 @@ final class PostponedKeys {
             bytes == DocumentCostException.UNAFFORDABLE
                 ? "Limit exceeded: key %s is too costly to index; shrink it or simplify the schema"
                     .formatted(key)
-                : "OOM Indexing key %s needs at least %d MiB of free heap; shrink it or raise -Xmx"
-                    .formatted(key, bytes >> 20));
+                : "OOM Indexing key %s needs more heap than is free; shrink it or raise -Xmx"
+                    .formatted(key));
       }
     }
     return null;

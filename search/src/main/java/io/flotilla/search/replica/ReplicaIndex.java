@@ -257,13 +257,13 @@ public final class ReplicaIndex {
       throw unreadable;
     }
     updater.postponed.retry(scheduler.resources, pending);
-    CommandException incomplete = updater.postponed.error(host.nanoTime());
-    if (incomplete != null && pending.keyCount() == 0 && !updater.hasDirtySlots()) {
-      failRequests(incomplete);
-    }
     boolean hasChanges = pending.keyCount() > 0;
     if (hasChanges || needsMaintenance || !requests.isEmpty() || updater.hasDirtySlots()) {
       update(open(), hasChanges);
+    }
+    CommandException incomplete = updater.postponed.error(host.nanoTime());
+    if (incomplete != null && pending.keyCount() == 0 && !updater.hasDirtySlots()) {
+      failRequests(incomplete);
     }
     scheduleNext();
   }

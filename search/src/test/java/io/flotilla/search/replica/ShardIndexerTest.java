@@ -208,6 +208,16 @@ final class ShardIndexerTest {
     assertThat(SimulatedReplica.search(HASHES, request().resultNow(), "@n:[2 2]")).hasSize(1);
   }
 
+  @Test
+  void searchFailsAlthoughEachAttemptGetsALittleFurther() {
+    replica.freeBytes = 0;
+    writeMany(1, "'HSET', 'd:{a}1', 't', string.rep('x,', 2^17)");
+    replica.settle();
+    replica.nanos += TimeUnit.SECONDS.toNanos(3);
+    replica.freeBytes = 10 << 20;
+    assertThat(request().exceptionNow()).hasMessageStartingWith("OOM");
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"DEL d:{a}2", "HDEL d:{a}2 other", "FLUSHDB"})
   void searchContinuesOnceTheLargeValueIsGone(String deletion) {
