@@ -76,6 +76,9 @@ public final class ForwardingStrand extends RunOwner {
     /** Whether it has done so after the shard had undone it. */
     boolean exceedsCoordinator;
 
+    /** Whether its script was known to use several shards when the coordinator declined it. */
+    boolean spansShards;
+
     /** Whether the local replica has declined this read. */
     boolean needsLeader;
 
@@ -95,7 +98,7 @@ public final class ForwardingStrand extends RunOwner {
         return CoordinatedRequest.Kind.BLOCKING;
       }
       if (redirected) {
-        return exceedsCoordinator || scripts.hasSpannedShards(call)
+        return exceedsCoordinator || spansShards || scripts.hasSpannedShards(call)
             ? CoordinatedRequest.Kind.ORDINARY
             : CoordinatedRequest.Kind.REDIRECTED;
       }
@@ -105,8 +108,9 @@ public final class ForwardingStrand extends RunOwner {
     }
 
     /** Called when the coordinator has declined it alone. */
-    void decline() {
+    void decline(CrossShardScripts scripts) {
       declined = true;
+      spansShards |= scripts.hasSpannedShards(call);
       if (redirected) {
         redirected = false;
         exceedsCoordinator = true;
@@ -528,7 +532,7 @@ public final class ForwardingStrand extends RunOwner {
     } else if (result instanceof RequestCoordinator.Failed failed) {
       fail(count, failed.failure());
     } else if (count == 1) {
-      queue.element().decline();
+      queue.element().decline(forwarder.crossShardScripts);
       progressNanos = queue.element().exceedsCoordinator ? forwarder.nanoTime() : progressNanos;
       forwarder.crossShardScripts.completed(queue.element().call, false);
     }

@@ -261,14 +261,19 @@ final class CommandDispatcher {
    * writes. If it returns true, a recheck follows.
    */
   private boolean awaitsCommits(BoundCommand entry) {
-    CompletableFuture<?> commits =
-        entry.ordering() == Ordering.IN_ORDER && !entry.command().group().equals("pubsub")
-            ? shards.pendingCommits()
-            : null;
+    boolean needsWrites =
+        entry.isExec()
+            ? transactions.anyQueued(queued -> observesEarlierWrites(queued.entry()))
+            : observesEarlierWrites(entry);
+    CompletableFuture<?> commits = needsWrites ? shards.pendingCommits() : null;
     if (commits != null) {
       var unused = commits.thenRunAsync(this::recheck, session.connection().loop()::execute);
     }
     return commits != null;
+  }
+
+  private static boolean observesEarlierWrites(BoundCommand entry) {
+    return entry.ordering() == Ordering.IN_ORDER && !entry.command().group().equals("pubsub");
   }
 
   // ------------------------------------------------------------------ waiting

@@ -84,7 +84,7 @@ final class LockedReads {
       return false;
     }
     if (read.earlierHolders == null) {
-      read.earlierHolders = locks.holdersOf(read.scope().database(), key -> true);
+      read.earlierHolders = locks.holdersOf(read.scope(), read.command(), read.argv());
     }
     return read.earlierHolders.stream().noneMatch(locks::isHolder);
   }

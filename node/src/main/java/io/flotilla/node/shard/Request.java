@@ -112,7 +112,7 @@ public abstract class Request {
   /** When its wait for locks ends; 0 if it has not waited. */
   long lockDeadlineNanos;
 
-  /** For a listing, the transactions that held locks in its database when it first could run. */
+  /** For a listing, the transactions that held locks on its keys when it first could run. */
   @Nullable List<TransactionId> earlierHolders;
 
   /** Whether it is a read in a batch that may be applied while keys are locked. */

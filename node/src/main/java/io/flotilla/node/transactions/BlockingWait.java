@@ -124,7 +124,6 @@ final class BlockingWait {
 
   /** Lets the next client of its queue wait. Called when a run of the command ends. */
   void close() {
-    retries();
     if (position != null) {
       position.leave();
       position = null;

@@ -60,10 +60,16 @@ final class JobRun implements CoordinatedRequest.Observer {
    * @param blockingWait null unless it is a blocking command
    */
   record Submitted(
-      Job job,
-      @Nullable BlockingWait blockingWait,
-      long deadlineNanos,
-      Consumer<Result> callback) {}
+      Job job, @Nullable BlockingWait blockingWait, long deadlineNanos, Consumer<Result> callback) {
+    /**
+     * See {@link BlockingWait#retries}. A job that a group has only left out has had no attempt.
+     */
+    void retries() {
+      if (blockingWait != null) {
+        blockingWait.retries();
+      }
+    }
+  }
 
   private final NodeCoordinator node;
   private final List<Submitted> jobs;
@@ -186,6 +192,7 @@ final class JobRun implements CoordinatedRequest.Observer {
       }
       from = to;
     }
+    delayed.forEach(Submitted::retries);
     int parts = delayed.isEmpty() || others.isEmpty() ? 2 : 1;
     startInParts(others, cluster.hasLocked() ? parts : jobs.size());
     startInParts(delayed, parts);
@@ -245,6 +252,7 @@ final class JobRun implements CoordinatedRequest.Observer {
         || !(reply instanceof Reply.Nil || reply instanceof Reply.NilArray)) {
       return false;
     }
+    job.retries();
     runAlone(job);
     return true;
   }

@@ -88,9 +88,13 @@ final class CrossShardRequestsTest {
     for (int i = 1; i <= 30; i++) {
       client.expect("MSET a 1 {b}%d 2 {c}%d 3".formatted(i, i), "OK");
       int keys = 1 + 2 * i;
-      switch (i % 3) {
+      switch (i % 4) {
         case 0 -> other.expect("DBSIZE", String.valueOf(keys));
         case 1 -> other.expect("KEYS {c}" + i, "[\"{c}" + i + "\"]");
+        case 2 -> {
+          client.pipeline("MULTI", "INFO keyspace", "EXEC");
+          assertThat(skip(client, 2).reply()).contains("db0:keys=" + keys + ",");
+        }
         default -> assertThat(client.call("INFO keyspace")).contains("db0:keys=" + keys + ",");
       }
     }

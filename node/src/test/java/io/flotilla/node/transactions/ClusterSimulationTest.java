@@ -121,6 +121,35 @@ final class ClusterSimulationTest {
         });
   }
 
+  /** A client may close its sending side, and then read the reply. */
+  @Test
+  void blockedClientThatLeavesGetsAnElementAfterItsGroupHasLeftItOut() {
+    simulate(
+        3,
+        cluster -> {
+          String queue = cluster.keyOn(0, "queue");
+          String count = "INCR " + cluster.keyOn(2, "count");
+          SimulatedNode node = cluster.anyNode();
+          cluster.assertServed(cluster.send(node, Program.multi("LLEN " + queue, count)), 2000);
+          cluster.send(node, command("BLPOP", queue, queue, "0"));
+          cluster.events.runFor(millis(30));
+          for (String line : List.of("LLEN " + queue, "RPUSH " + queue + " first second")) {
+            cluster.newUntrackedClient(node).send(Program.multi(line, count));
+            cluster.events.runFor(millis(1) / 10);
+          }
+          SimulatedClient leaving = cluster.newUntrackedClient(node);
+          Invocation popped =
+              leaving.send(command("BLMOVE", queue, cluster.keyOn(1, "taken"), "LEFT RIGHT 0"));
+          cluster.events.runFor(millis(1) / 10);
+          leaving.leave();
+
+          cluster.assertServed(popped, 4000);
+          assertThat(popped.replyText()).isEqualTo("second");
+          cluster.awaitOutcomes();
+          cluster.history.clear();
+        });
+  }
+
   @Test
   void seedDeterminesTheHistory() {
     List<String> histories = new ArrayList<>();

@@ -77,6 +77,7 @@ final class CommandExecutor {
   private long scriptsStarted;
   private long loadedBytes;
   private boolean withinScript;
+  private boolean hasClusterScripts;
   private boolean repliesNeeded = true;
   private SubscriberCounts subscribers = SubscriberCounts.NONE;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
@@ -670,11 +671,20 @@ final class CommandExecutor {
   }
 
   /**
+   * Whether this replica has run a cluster client's script. That can neither wait for the lock of
+   * an undeclared key nor be undone. Not replicated.
+   */
+  boolean hasClusterScripts() {
+    return hasClusterScripts;
+  }
+
+  /**
    * Runs a command for a script, in the context of the command that runs the script. In a logged
    * script it may write; in a local one it is part of the same read.
    */
   Reply callFromScript(ReadContext outer, Command command, byte[][] argv) {
     withinScript = true;
+    hasClusterScripts |= !scope.isPlain();
     try {
       return dispatchScriptCall(outer, command, argv);
     } finally {
@@ -742,7 +752,10 @@ final class CommandExecutor {
 
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
-    if (withinScript && !LockChecks.isListing(command) && locks.mustWait(scope, command, argv)) {
+    // A listing would fail a cluster client's script for any lock; see hasClusterScripts.
+    if (withinScript
+        && (scope.isPlain() || !LockChecks.isListing(command))
+        && locks.mustWait(scope, command, argv)) {
       redirection.redirect();
       // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.
       return new Reply.Elsewhere(Databases.anchorSlot(scope.database()));

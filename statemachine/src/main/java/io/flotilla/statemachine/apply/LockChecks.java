@@ -3,13 +3,17 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.apply.SenderWindow.Outcome;
 import io.flotilla.statemachine.apply.Senders.Sender;
 import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
@@ -32,7 +36,7 @@ import org.jspecify.annotations.Nullable;
  *   MULTI                                              for those of its commands, and the watched keys
  *   a script or a SORT pattern, which cannot pause     for its slots, or its whole database
  *   FLUSHDB, FLUSHALL, SWAPDB                          for their databases
- *   a listing, such as KEYS, SCAN or DBSIZE            for its database
+ *   a listing, such as KEYS, SCAN or DBSIZE            for its database, or the slot that it names
  *   LOCK with waits                                    for the locks of other transactions
  *   all other steps                                    never
  * </pre>
@@ -76,6 +80,15 @@ public final class LockChecks {
             (holder.databases >> database & 1) != 0
                 || holder.keys.stream()
                     .anyMatch(key -> key.database() == database && keys.test(key.key())))
+        .map(holder -> holder.id)
+        .toList();
+  }
+
+  /** The attempts for whose locks a listing would wait now. */
+  public List<TransactionId> holdersOf(Scope scope, Command listing, byte[][] argv) {
+    LockFootprint footprint = footprint(scope, listing, argv);
+    return state.transactions.holders().stream()
+        .filter(footprint::meetsWithoutName)
         .map(holder -> holder.id)
         .toList();
   }
@@ -222,6 +235,10 @@ public final class LockChecks {
     for (byte[][] argv : transaction.commands()) {
       if (!DatabaseArguments.isSelect(argv)) {
         addCommand(footprint, selected, find(argv), argv);
+        if (Ascii.equalsIgnoreCase(argv[0], "SCANSLOTS")
+            && state.featureLevel >= FeatureLevel.LISTINGS_WAIT) {
+          footprint.addDatabase(Databases.FIRST);
+        }
         continue;
       }
       // At the cluster port, an import selects its database with the first command.
@@ -272,7 +289,7 @@ public final class LockChecks {
     } else if (command.coverage().hasUnnamedKeys() && command.writes()) {
       footprint.addDatabase(database);
     } else if (isListing(command) && state.featureLevel >= FeatureLevel.LISTINGS_WAIT) {
-      footprint.addDatabase(database);
+      addListed(footprint, database, command, argv);
     } else if (hasDestination(command)) {
       footprint.addKey(new DatabaseKey(database, argv[1]));
       footprint.addKey(
@@ -284,6 +301,20 @@ public final class LockChecks {
       footprint.addDatabase(database);
     } else {
       addNamedKeys(footprint, database, command, argv);
+    }
+  }
+
+  private static void addListed(
+      LockFootprint footprint, int database, Command listing, byte[][] argv) {
+    if (listing.coverage() != Coverage.NAMED_SLOT) {
+      footprint.addDatabase(database);
+      return;
+    }
+    try {
+      footprint.addSlot(
+          (int) new Arguments(argv).integer(2, 0, HashSlot.COUNT - 1, RedisErrors.SYNTAX));
+    } catch (CommandException invalid) {
+      // The command rejects the slot too.
     }
   }
 

@@ -104,10 +104,15 @@ public final class LockFootprint {
     }
     return (wholeDatabases != 0 || !wholeSlots.isEmpty())
         && locks.holders().stream()
-            .filter(holder -> holder.timeMillis <= millis)
-            .anyMatch(holder ->
-                (holder.databases & usedDatabases) != 0
-                    || holder.keys.stream().anyMatch(this::coversWithoutName));
+            .anyMatch(holder -> holder.timeMillis <= millis && meetsWithoutName(holder));
+  }
+
+  /**
+   * Whether a transaction has locked one of its databases, or a key in a whole slot or database.
+   */
+  boolean meetsWithoutName(OpenTransactions.Holder holder) {
+    return (holder.databases & usedDatabases) != 0
+        || holder.keys.stream().anyMatch(this::coversWithoutName);
   }
 
   private boolean coversWithoutName(DatabaseKey key) {

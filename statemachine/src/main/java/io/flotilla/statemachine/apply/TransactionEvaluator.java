@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.Coverage;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.WriteContext;
@@ -24,6 +25,7 @@ import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.settings.MigrationFence;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.Operation;
@@ -404,9 +406,17 @@ final class TransactionEvaluator {
                   state.version(),
                   lastChange,
                   dueMillis,
-                  executor.observer().publishesWrites(),
+                  showsLateCommit(),
                   costlySteps)
               .toReply();
+    }
+
+    /** Whether a client could notice that a COMMIT follows the reply of its transaction. */
+    private boolean showsLateCommit() {
+      return state.featureLevel < FeatureLevel.LISTINGS_WAIT
+          || executor.observer().publishesWrites()
+          || executor.hasClusterScripts()
+          || ClusterSettings.CROSS_SLOT.in(state.settings.values(), state.featureLevel);
     }
 
     private Reply run(Operation operation) {

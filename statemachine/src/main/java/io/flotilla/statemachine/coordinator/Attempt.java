@@ -589,7 +589,7 @@ final class Attempt implements AutoCloseable {
     assert evaluated.replies().size() == from.queue.size() : "an operation has no reply";
     addSteps(from.queue, evaluated);
     time.evaluated(evaluated);
-    from.hasObservers |= evaluated.hasObservers();
+    from.needsCommitFirst |= evaluated.needsCommitFirst();
     if (reads != null) {
       reads.evaluated(from, evaluated);
     }

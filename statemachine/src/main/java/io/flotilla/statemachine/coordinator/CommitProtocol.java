@@ -79,7 +79,7 @@ final class CommitProtocol {
             <= MAX_DELAYED_BYTES
         && participants.stream()
             .filter(each -> decide.others().containsKey(each.shard))
-            .noneMatch(each -> each.hasObservers || each.lockedDatabases != 0);
+            .noneMatch(each -> each.needsCommitFirst || each.lockedDatabases != 0);
   }
 
   private TransactionStep.Decide decision(TransactionId id) {

@@ -64,8 +64,8 @@ final class Participant {
    */
   boolean holdsLocks;
 
-  /** Whether its writes can reach a client that sends no request: by blocking or as a push. */
-  boolean hasObservers;
+  /** Whether the client's reply must follow its COMMIT, for example to follow an invalidation. */
+  boolean needsCommitFirst;
 
   /** The size of the predicted replies in its queue. */
   long predictedBytes;
@@ -110,7 +110,7 @@ final class Participant {
   void locked(StepResult.Locked locked, long index) {
     assert needsLock : "shard " + shard + " has granted a lock that was not requested";
     holdsLocks = true;
-    hasObservers |= !locked.awaited().isEmpty();
+    needsCommitFirst |= !locked.awaited().isEmpty();
     needsLock = false;
     if ((unlockedDatabases >> Databases.FIRST & 1) != 0) {
       lockedSlots = locked.servedSlots();

@@ -65,7 +65,7 @@ public sealed interface StepResult {
    * @param version the shard's version; -1 from a leader of version 0.3.0
    * @param lastChange a version after which no key of an {@link Operation.Version} has changed
    * @param dueMillis the first expiration among those keys
-   * @param hasObservers whether the leader turns writes into notifications or invalidations
+   * @param needsCommitFirst whether a client could notice a COMMIT after the reply to its write
    * @param costlySteps the steps of the operations that took many, by their positions
    */
   record Evaluated(
@@ -76,7 +76,7 @@ public sealed interface StepResult {
       long version,
       long lastChange,
       long dueMillis,
-      boolean hasObservers,
+      boolean needsCommitFirst,
       SortedMap<Integer, Long> costlySteps)
       implements StepResult {
     @Override
@@ -89,7 +89,7 @@ public sealed interface StepResult {
       fields.add(Reply.integer(version));
       fields.add(Reply.integer(lastChange));
       fields.add(Reply.integer(dueMillis));
-      fields.add(Reply.yesNo(hasObservers));
+      fields.add(Reply.yesNo(needsCommitFirst));
       costlySteps.forEach((position, count) -> {
         fields.add(Reply.integer(position));
         fields.add(Reply.integer(count));

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
@@ -79,7 +80,9 @@ final class LockChecksTest {
           0 | DBSIZE                               | true
           0 | RANDOMKEY                            | true
           2 | DBSIZE                               | false
-          0 | EVAL return(redis.call('dbsize')) 0  | false
+          0 | CLUSTER COUNTKEYSINSLOT 15495        | true
+          0 | CLUSTER GETKEYSINSLOT 15494 1        | false
+          0 | CLUSTER COUNTKEYSINSLOT none         | false
           0 | GET {a}locked extra                  | false
           """)
   void commandWaitsOnlyForTheLocksThatItMayMeet(int database, String line, boolean waits) {
@@ -87,6 +90,39 @@ final class LockChecksTest {
     lock(key(0, "{a}locked"), key(1, "one"));
     assertThat(shard.batch(shard.forwarded(database, line))[0] instanceof Reply.Deferred)
         .isEqualTo(waits);
+  }
+
+  @Test
+  void plainScriptThatListsALockedDatabaseGoesToItsCoordinator() {
+    shard.mode = Scope.Mode.PLAIN_SPLIT;
+    lock(key(2, "k"));
+    String script = "EVAL redis.call('select',2)return(redis.call('dbsize')) 0";
+    assertThat(shard.batch(shard.forwarded(0, script))[0])
+        .isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
+  }
+
+  @Test
+  void clusterScanInATransactionWaits() {
+    lock("a");
+    assertThat(shard.batch(transaction("SCANSLOTS 16383 0"))[0]).isEqualTo(Reply.DEFERRED);
+  }
+
+  @Test
+  void evaluationAsksForTheCommitFirstWhereARequestCouldMissIt() {
+    assertThat(needsCommitFirst()).isFalse();
+    shard.batch(single("EVAL return(redis.call('get','a')) 0"));
+    assertThat(needsCommitFirst()).as("after a cluster client's script").isTrue();
+
+    shard = new PlainShard();
+    shard.apply(new LogEntry.Raise(shard.nowMillis, FeatureLevel.LISTINGS_WAIT - 1));
+    assertThat(needsCommitFirst()).as("at an earlier level").isTrue();
+  }
+
+  private boolean needsCommitFirst() {
+    TransactionStep read = new TransactionStep.Evaluate(null, 1, true, 1000, List.of());
+    Reply reply =
+        shard.machine.read(StepCodec.UNLOGGED, StepCodec.encode(read), shard.nowMillis, 0);
+    return ((StepResult.Evaluated) StepResult.of(requireNonNull(reply))).needsCommitFirst();
   }
 
   @Test
