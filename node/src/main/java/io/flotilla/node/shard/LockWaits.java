@@ -25,11 +25,12 @@ import org.jspecify.annotations.Nullable;
  * The leader's queue of requests that wait for the locks of transactions across shards, in arrival
  * order. It only provides fairness and saves log entries: the state machine enforces the locks.
  *
- * <p>A request enters after an entry has deferred it, and returns to the {@link WriteQueue} once
- * its keys are unlocked. A LOCK step also waits for the earlier waiters that need one of its keys,
- * so it cannot starve them, and it enters without being logged. One that may not wait is refused
- * instead. A LOCK that has returned keeps its position until its entry is applied, so each release
- * of a hot key logs only the next LOCK.
+ * <p>A request enters after an entry has deferred it, or at once if it would meet {@link
+ * ExpectedLocks}. It returns to the {@link WriteQueue} once its keys are unlocked, or directly
+ * behind the step that unlocks them. A LOCK step also waits for the earlier waiters that need one
+ * of its keys, so it cannot starve them, and it enters without being logged. One that may not wait
+ * is refused instead. A LOCK that has returned keeps its position until its entry is applied, so
+ * each release of a hot key logs only the next LOCK.
  *
  * <p>This cannot deadlock: every waiter ultimately waits for a transaction that holds locks here,
  * which waits only at later shards and passes this queue.
@@ -55,6 +56,7 @@ final class LockWaits {
   private final Backpressure backpressure;
   private final LockWaitMemory memory;
   private final long maxWaitNanos;
+  private final ExpectedLocks expected;
   private final NavigableMap<Long, Wait> byTicket = new TreeMap<>();
   private final Map<ShardStrand, Wait> byStrand = new HashMap<>();
 
@@ -94,7 +96,9 @@ final class LockWaits {
     }
   }
 
-  LockWaits(Backpressure backpressure, LockWaitMemory memory, long maxWaitNanos) {
+  LockWaits(
+      Backpressure backpressure, LockWaitMemory memory, long maxWaitNanos, ExpectedLocks expected) {
+    this.expected = expected;
     this.memory = memory;
     this.backpressure = backpressure;
     this.maxWaitNanos = maxWaitNanos;
@@ -121,9 +125,7 @@ final class LockWaits {
       return false;
     }
     BatchItem.Forwarded item = request.forwarded();
-    if (item != null && item.number() - MAX_LATER_COMMANDS > item.floor()) {
-      minNumbers.merge(item.sender(), item.number() - MAX_LATER_COMMANDS, Math::max);
-    }
+    countLaterCommand(item);
     if (follow(request)) {
       return true;
     }
@@ -140,6 +142,26 @@ final class LockWaits {
     enter(request, footprint, nowNanos);
     changed = true;
     return true;
+  }
+
+  private void countLaterCommand(BatchItem.@Nullable Forwarded item) {
+    if (item != null && item.number() - MAX_LATER_COMMANDS > item.floor()) {
+      minNumbers.merge(item.sender(), item.number() - MAX_LATER_COMMANDS, Math::max);
+    }
+  }
+
+  /** Like {@link #intercept}, for a new request that would meet a lock. */
+  boolean interceptBlocked(Request request, long nowNanos) {
+    LockFootprint footprint = expected.blockedKeys(request);
+    if (footprint != null) {
+      countLaterCommand(request.forwarded());
+      enter(request, footprint, nowNanos);
+    }
+    return footprint != null;
+  }
+
+  void proposed(WriteBatch batch) {
+    expected.proposed(batch);
   }
 
   /**
@@ -229,8 +251,45 @@ final class LockWaits {
     }
   }
 
+  /** Called on the shard loop when a batch has been applied. */
+  void applied(WriteBatch batch, LockChecks locks) {
+    changed |= expected.retainHeld(locks) && !empty;
+    completed(batch);
+  }
+
+  void failed(WriteBatch batch) {
+    changed |= expected.failed(batch) && !empty;
+    completed(batch);
+  }
+
+  /**
+   * Ends the waits that a new step lets run in its own entry. They overtake no LOCK.
+   *
+   * @return their requests, which count toward backpressure again
+   */
+  List<Request> takeUnlockedBy(Request step) {
+    LockFootprint unlocked = expected.unlockedBy(step);
+    if (unlocked == null || empty) {
+      return List.of();
+    }
+    List<Request> returning = new ArrayList<>();
+    LockFootprint earlierLocks = new LockFootprint();
+    for (Wait wait : List.copyOf(byTicket.values())) {
+      if (wait.lock != null) {
+        earlierLocks.addAll(wait.footprint);
+      } else if (!wait.requests.isEmpty()
+          && unlocked.overlaps(wait.footprint)
+          && !earlierLocks.overlaps(wait.footprint)
+          && !expected.blocks(wait.footprint)) {
+        returning.addAll(take(wait));
+        remove(wait.ticket);
+      }
+    }
+    return returning;
+  }
+
   /** Removes the LOCKs that had returned and whose batch has now been applied or has failed. */
-  void completed(WriteBatch batch) {
+  private void completed(WriteBatch batch) {
     if (empty || !batch.hasSteps()) {
       return;
     }
@@ -394,6 +453,7 @@ final class LockWaits {
 
   /** Removes everything, and returns the waiting requests. They count toward backpressure again. */
   List<Request> removeAll() {
+    expected.clear();
     List<Request> all = new ArrayList<>();
     for (Wait wait : List.copyOf(byTicket.values())) {
       all.addAll(wait.returned ? List.of() : take(wait));

@@ -120,7 +120,11 @@ final class ShardProposer {
     this.backpressure = backpressure;
     this.chain = new BatchChain(pending, settings.entryBytes());
     this.lockWaits =
-        new LockWaits(backpressure, shard.lockWaitMemory(), settings.outcomeDeadlineNanos());
+        new LockWaits(
+            backpressure,
+            shard.lockWaitMemory(),
+            settings.outcomeDeadlineNanos(),
+            new ExpectedLocks(item -> shard.locks().footprint(item)));
     this.queue = new WriteQueue(this, settings, backpressure, linger, lockWaits, shard::hasLocks);
     this.gate = gate.newMember(this::propose);
   }
@@ -158,7 +162,7 @@ final class ShardProposer {
           continue;
         }
         request.submittedNanos = now;
-        queue.add(request, now);
+        queue.addNew(request, now);
       }
       linger.recordActivity(now);
       // Other shards must not linger for connections that bypass the gate or wait for such a batch.
@@ -305,9 +309,9 @@ final class ShardProposer {
 
   /** Called before a batch's requests are failed. */
   void onFailed(WriteBatch batch) {
-    if (!lockWaits.isEmpty()) {
+    if (batch.hasSteps()) {
       synchronized (lock) {
-        lockWaits.completed(batch);
+        lockWaits.failed(batch);
       }
     }
   }
@@ -411,6 +415,7 @@ final class ShardProposer {
       return null;
     }
     window.proposed(now);
+    lockWaits.proposed(batch);
     throttle.proposed(batch, batch.equals(exempt), now);
     if (gated) {
       gate.proposed(now);
@@ -532,7 +537,7 @@ final class ShardProposer {
       if (wasInFlight) {
         window.applied(batch.completedNanos - batch.proposedNanos);
       }
-      lockWaits.completed(batch);
+      lockWaits.applied(batch, shard.locks());
       if (deliverReplies
           && (!result.isComplete() || result.readsExhausted() || result.metLocks())) {
         outOfOrder = new ArrayList<>();

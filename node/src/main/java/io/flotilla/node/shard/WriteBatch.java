@@ -60,6 +60,8 @@ final class WriteBatch implements Proposal {
   /** Whether a client may be waiting for one of its replies. */
   boolean isUrgent;
 
+  boolean hasDelayedCommit;
+
   /** The earliest {@link Request#submittedNanos}. */
   long submittedNanos;
 
@@ -137,6 +139,7 @@ final class WriteBatch implements Proposal {
     mayNeedReplies |= request.mayNeedReplies;
     hasReads |= request.kind != Request.Kind.WRITE;
     isUrgent |= !request.mayBeDelayed();
+    hasDelayedCommit |= request.step == TransactionStep.Kind.COMMIT && request.mayBeDelayed();
     hasLockWaiters |= request.lockTicket != 0;
     entryBytes += request.entryBytes();
     if (footprint != null) {

@@ -32,7 +32,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class WriteQueue {
   /** How long steps that no client waits for may wait for other requests to share their entry. */
-  static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+  private static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
+
+  /** See {@link #needsGap}. */
+  private static final long GAP_PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(80);
 
   private final ShardProposer proposer;
   private final ProposalSettings settings;
@@ -63,6 +66,18 @@ final class WriteQueue {
     this.hasLocks = hasLocks;
   }
 
+  /** Like {@link #add}, for a request that has just reached the leader. */
+  void addNew(Request request, long nowNanos) {
+    if (suspended.isEmpty() && lockWaits.interceptBlocked(request, nowNanos)) {
+      return;
+    }
+    add(request, nowNanos);
+    // A suspended connection's waiters would have to precede its other requests.
+    if (suspended.isEmpty()) {
+      lockWaits.takeUnlockedBy(request).forEach(waiter -> add(waiter, nowNanos));
+    }
+  }
+
   /**
    * Appends a request whose bytes count toward the shard's backpressure. An abandoned command gets
    * its reply instead.
@@ -90,6 +105,7 @@ final class WriteQueue {
     if (batch != null
         && (batch.count >= settings.entryCommands()
             || (request.needsLog() && batch.hasUnloggableRead(strand))
+            || (request.step == TransactionStep.Kind.LOCK && needsGap(batch, nowNanos))
             || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
       closeOpenBatch();
       batch = null;
@@ -103,6 +119,15 @@ final class WriteQueue {
     if (!request.mayBeDelayed()) { // No further request follows its reply.
       linger.join(strand.inWrites);
     }
+  }
+
+  /**
+   * Whether a LOCK must leave the batch's keys unlocked for one entry. A follower's read of a hot
+   * key would otherwise starve, because it runs between entries and cannot hold back a LOCK.
+   */
+  private static boolean needsGap(WriteBatch batch, long nowNanos) {
+    return batch.hasDelayedCommit
+        && Math.floorMod(nowNanos, GAP_PERIOD_NANOS) < GAP_PERIOD_NANOS / 8;
   }
 
   /**
@@ -322,8 +347,9 @@ final class WriteQueue {
 
   /** Removes everything, including the suspended requests and those that wait for locks. */
   List<WriteBatch> removeAll(long nowNanos) {
-    if (!lockWaits.isEmpty()) {
-      putBack(lockWaits.removeAll(), Set.of(), nowNanos);
+    List<Request> waiters = lockWaits.removeAll();
+    if (!waiters.isEmpty()) {
+      putBack(waiters, Set.of(), nowNanos);
     }
     List.copyOf(suspended.keySet()).forEach(strand -> resume(strand, nowNanos));
     return removeBatches(nowNanos);

@@ -331,13 +331,14 @@ final class LockWaitsTest {
     TransactionId id = lock("a");
     new Client().write("INCR a");
     settle();
-    commit(id);
     new Client().lock(false, "a").evaluate();
     new Client().lock(true, "a");
     new Client().lock(false, "b");
     assertThat(settle())
-        .contains("LOCK a: CONFLICT", "EVALUATE: LOCKS_LOST", "LOCK b: array")
-        .endsWith("INCR a: 1", "LOCK a: array");
+        .containsExactlyInAnyOrder("LOCK a: CONFLICT", "EVALUATE: LOCKS_LOST", "LOCK b: array");
+
+    commit(id);
+    assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 1", "LOCK a: array");
   }
 
   @Test

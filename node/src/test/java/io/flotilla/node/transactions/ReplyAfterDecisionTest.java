@@ -5,7 +5,11 @@ import static io.flotilla.node.transactions.EventQueue.millis;
 import static io.flotilla.node.transactions.Program.command;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.shard.Request;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
@@ -32,8 +36,7 @@ final class ReplyAfterDecisionTest {
 
   @Test
   void successiveWritesTakeTwoRoundsAndShareTheEntriesOfTheirCommits() {
-    try (ClusterSimulation cluster =
-        new ClusterSimulation(1, new ClusterSimulation.Layout(3, 3, true, 64 << 20))) {
+    try (ClusterSimulation cluster = newFastCluster()) {
       Program write = write(cluster, "other");
       run(cluster, cluster.nodes.getFirst(), write);
 
@@ -41,7 +44,7 @@ final class ReplyAfterDecisionTest {
 
       assertThat(cost.rounds()).isEqualTo(2);
       assertThat(cost.executions()).isEqualTo(1);
-      assertThat(cost.entries()).as("two LOCKs, DECIDE and a few FORGETs").isLessThan(3.2);
+      assertThat(cost.entries()).as("two LOCKs, DECIDE and a few FORGETs").isLessThan(3.4);
       cluster.verify();
     }
   }
@@ -86,6 +89,62 @@ final class ReplyAfterDecisionTest {
           unlockLater.run();
           cluster.history.clear();
         });
+  }
+
+  @Test
+  void writesWaitForAHotKeyWithoutEntriesOfTheirOwn() {
+    try (ClusterSimulation cluster = newFastCluster()) {
+      Program transaction = write(cluster, "hot");
+      Program single = command("APPEND", cluster.keyOn(0, "hot"), "v");
+      run(cluster, cluster.nodes.getFirst(), transaction);
+      long before = cluster.groups.getFirst().entries();
+      Runnable unlock = cluster.lock(cluster.keyOn(0, "hot"));
+      List<Invocation> writes = new ArrayList<>();
+      for (int i = 0; i < 10; i++) {
+        writes.add(cluster.send(cluster.nodes.getFirst(), single));
+        cluster.events.runFor(millis(5));
+      }
+
+      unlock.run();
+
+      writes.forEach(each -> cluster.assertServed(each, 200));
+      assertThat(cluster.groups.getFirst().entries() - before)
+          .as("COMMIT, a sender's registration, LOCK and ABORT")
+          .isLessThanOrEqualTo(4);
+      cluster.verify();
+    }
+  }
+
+  /** A follower's read cannot hold back the next LOCK, and runs only between entries. */
+  @Test
+  void followerServesAReadOfAKeyThatOneClientKeepsLocking() {
+    try (ClusterSimulation cluster = newFastCluster()) {
+      SimulatedGroup group = cluster.groups.getFirst();
+      SimulatedNode follower =
+          cluster.nodes.stream().filter(node -> !group.isLedBy(node)).findFirst().orElseThrow();
+      SimulatedClient writer = cluster.newUntrackedClient(cluster.anyNode());
+      CompletableFuture<Invocation> writes = writer.send(write(cluster, "hot")).ended;
+      for (int i = 0; i < 400; i++) {
+        writes = writes.thenCompose(previous -> writer.send(write(cluster, "hot")).ended);
+      }
+      cluster.runUntil("the writer is busy", () -> cluster.history.size() > 10);
+      Consumer<Program> reader =
+          cluster
+              .newClient(follower)
+              .readerAt(
+                  group.members.get(cluster.nodes.indexOf(follower)).replica,
+                  Request.Kind.REPLICA_READ);
+
+      reader.accept(command("GET", cluster.keyOn(0, "hot")));
+
+      cluster.assertServed(cluster.history.getLast(), 120);
+      assertThat(writes).isNotDone();
+      cluster.await(writes);
+    }
+  }
+
+  private static ClusterSimulation newFastCluster() {
+    return new ClusterSimulation(1, new ClusterSimulation.Layout(3, 3, true, 64 << 20));
   }
 
   @Test

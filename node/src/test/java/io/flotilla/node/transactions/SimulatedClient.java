@@ -82,13 +82,17 @@ final class SimulatedClient implements ConnectionListener {
 
   /** Returns a sender of reads that go straight to a replica, as at the cluster port. */
   Consumer<Program> readerAt(ShardReplica replica) {
+    return readerAt(replica, Request.Kind.READ);
+  }
+
+  Consumer<Program> readerAt(ShardReplica replica, Request.Kind kind) {
     Strand direct = replica.strand(loop, this);
     return program -> {
       Routed routed = new Routed(new Invocation(id, program, cluster.events.nanos()));
       cluster.history.add(routed.invocation);
       byte[][] argv = ((BatchItem.Single) routed.item).argv();
       Request read =
-          new Request(Request.Kind.READ, requireNonNull(SimulatedNode.TABLE.find(argv)), argv) {
+          new Request(kind, requireNonNull(SimulatedNode.TABLE.find(argv)), argv) {
             @Override
             protected void onReply(Reply reply) {
               routed.onReply(reply, 0, List.of(), ScriptCallReport.EMPTY);

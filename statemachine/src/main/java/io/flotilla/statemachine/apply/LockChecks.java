@@ -197,7 +197,9 @@ public final class LockChecks {
 
   // ---------------------------------------------------------------- footprints
 
-  /** The keys that an item may use. */
+  /**
+   * The keys that an item may use. Other threads may call it, and get those of an earlier level.
+   */
   public LockFootprint footprint(BatchItem item) {
     return item instanceof BatchItem.Forwarded forwarded
         ? footprint(forwarded.scope(), forwarded.item())
