@@ -88,11 +88,11 @@ final class TimeParser {
 
   private long offsetSeconds() {
     int sign = either("+", "-") ? 1 : -1;
-    long minutes = 60 * digits(2);
+    long minutes = 60L * digits(2);
     if (accept(":") || isAtDigit()) {
       minutes += digits(2);
     }
-    return sign * 60 * minutes;
+    return sign * 60L * minutes;
   }
 
   private void number(char conversion, int maxDigits, long min, long max) {
