@@ -135,6 +135,7 @@ final class Expirations {
     return nextSlot == HashSlot.COUNT;
   }
 
+  @SuppressWarnings("ByteBufferBackingArray") // Each key wraps a whole array.
   private List<byte[]> dueKeys(StoredValues values, SlotSet served, long millis) {
     List<byte[]> due = new ArrayList<>();
     for (Iterator<Entry> entries = upcoming.iterator(); entries.hasNext(); ) {

@@ -16,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * The keys whose documents this node cannot afford at present. While there are any, the index has
  * no complete view. Each has a large value, so they are few. Confined to the index's steps.
  */
+@SuppressWarnings("ByteBufferBackingArray") // Each key wraps a whole array.
 final class PostponedKeys {
   /** Searches wait this long for a key, in which other large documents release their memory. */
   private static final long WAIT_NANOS = 3_000_000_000L;
