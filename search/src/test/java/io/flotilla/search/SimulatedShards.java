@@ -7,7 +7,11 @@ import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.index.IndexingHeap;
 import io.flotilla.search.index.LuceneIndex;
+import io.flotilla.search.request.Answers;
+import io.flotilla.search.request.IndexStatistics;
 import io.flotilla.search.request.RequestLimits;
+import io.flotilla.search.request.Round;
+import io.flotilla.search.request.RowRequest;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
 import io.flotilla.search.schema.IndexDefinition;
@@ -35,9 +39,13 @@ import java.nio.ByteOrder;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -46,7 +54,8 @@ import org.jspecify.annotations.Nullable;
  * value, and HELLO selects the protocol.
  */
 final class SimulatedShards implements Subject, AutoCloseable {
-  static final RequestLimits UNLIMITED = new RequestLimits(() -> 0, 1, bytes -> {});
+  /** Its clock stays at the start of the default timeout. */
+  static final RequestLimits UNLIMITED = new RequestLimits(() -> 0, 5_000_000_000L, bytes -> {});
 
   private static final long CURSOR_ID = 7;
 
@@ -57,6 +66,10 @@ final class SimulatedShards implements Subject, AutoCloseable {
   private final List<LuceneIndex> shards = new ArrayList<>();
   private @Nullable IndexDefinition definition;
   private SearchResult.@Nullable Cursor cursor;
+  private Function<SearchResult.Deferred, Reply> cursorCompletion = rows -> Reply.NIL;
+  private final IndexStatistics statistics = new IndexStatistics();
+  private final List<IndexView> views = new ArrayList<>();
+  private final List<IndexView> cursorViews = new ArrayList<>();
   private boolean resp3;
   private long nowNanos;
 
@@ -67,6 +80,14 @@ final class SimulatedShards implements Subject, AutoCloseable {
   SlotSet separateSlots = SlotSet.NONE;
 
   RequestLimits limits = UNLIMITED;
+
+  /** Whether searches take one round, as at feature level 5. */
+  boolean hasOneRound;
+
+  /** The number of rounds so far, and the size of all that the shards have sent. */
+  int rounds;
+
+  long sentBytes;
 
   SimulatedShards(Path directory, int count) {
     this.directory = directory;
@@ -129,8 +150,9 @@ final class SimulatedShards implements Subject, AutoCloseable {
         case "DEL" -> put(argv[1], null);
         case "FT.CURSOR" -> {
           return inProtocol(
-              requireNonNull(cursor)
-                  .read(words.length > 5 ? Long.parseLong(words[5]) : 0, CURSOR_ID, resp3));
+              cursorCompletion.apply(
+                  requireNonNull(cursor)
+                      .read(words.length > 5 ? Long.parseLong(words[5]) : 0, CURSOR_ID, resp3)));
         }
         default -> {
           return inProtocol(search(argv));
@@ -163,27 +185,108 @@ final class SimulatedShards implements Subject, AutoCloseable {
     if (flushes) {
       advance(0);
     }
+    try {
+      if (hasOneRound || !(request instanceof RowRequest rows)) {
+        List<Reply> parts = ask((view, excluded) -> request.runOnShard(view, excluded, limits));
+        return reply(
+            request.merge(parts, resp3, limits),
+            result -> result.completion().apply(List.of(), limits));
+      }
+      List<Reply> answers =
+          statistics.select(
+              rows,
+              1,
+              count == 1,
+              round -> ask((view, excluded) -> round.answer(rows, view, excluded, limits)));
+      List<IndexView> asked = List.copyOf(views);
+      UnaryOperator<Map<Integer, int[]>> check =
+          wanted -> {
+            assertThat(wanted.keySet()).allMatch(part -> Round.holdsView(answers.get(part)));
+            return wanted;
+          };
+      return reply(
+          rows.merge(Answers.results(answers), true, resp3, limits),
+          result ->
+              result
+                  .completion()
+                  .apply(
+                      Answers.contents(
+                          result.documents(),
+                          Answers.inlined(answers),
+                          wanted -> fetch(rows, asked, check.apply(wanted))),
+                      limits));
+    } finally {
+      release(views);
+    }
+  }
+
+  private Reply reply(SearchResult result, Function<SearchResult.Deferred, Reply> completion) {
+    return switch (result) {
+      case SearchResult.Complete complete -> complete.reply();
+      case SearchResult.Deferred deferred -> completion.apply(deferred);
+      case SearchResult.Cursor opened -> {
+        release(cursorViews);
+        views.forEach(view -> cursorViews.add(view.retain()));
+        cursor = opened;
+        cursorCompletion = completion;
+        yield completion.apply(opened.read(0, CURSOR_ID, resp3));
+      }
+    };
+  }
+
+  private interface Question {
+    Reply answer(IndexView view, SlotSet excluded) throws IOException;
+  }
+
+  private List<Reply> ask(Question question) {
+    rounds++;
+    release(views);
     List<SlotSet> exclusions =
         separateSlots.isEmpty()
             ? List.of(SlotSet.NONE)
             : List.of(separateSlots, SlotSet.ALL.where(slot -> !separateSlots.has(slot)));
     List<Reply> parts = new ArrayList<>();
-    for (LuceneIndex shard : shards) {
-      for (SlotSet excluded : exclusions) {
-        try (IndexView view = shard.view()) {
-          ByteSink sent = new ByteSink(64);
-          ReplyCodec.encode(request.runOnShard(view, excluded, limits), sent, sent::block);
-          parts.add(ReplyCodec.decode(new ByteSource(sent.toByteArray())));
+    try {
+      for (LuceneIndex shard : shards) {
+        for (SlotSet excluded : exclusions) {
+          views.add(shard.view());
+          parts.add(send(question.answer(views.getLast(), excluded)));
         }
       }
+    } catch (IOException e) {
+      throw new UncheckedIOException(e);
     }
-    return switch (request.merge(parts, resp3, limits)) {
-      case SearchResult.Complete complete -> complete.reply();
-      case SearchResult.Cursor opened -> {
-        cursor = opened;
-        yield opened.read(0, CURSOR_ID, resp3);
+    return parts;
+  }
+
+  private Map<Integer, Reply> fetch(
+      RowRequest request, List<IndexView> asked, Map<Integer, int[]> wanted) {
+    Map<Integer, Reply> fetched = new HashMap<>();
+    wanted.forEach((part, numbers) -> {
+      try {
+        fetched.put(part, send(request.fetch(asked.get(part), numbers, limits)));
+      } catch (IOException e) {
+        throw new UncheckedIOException(e);
       }
-    };
+    });
+    return fetched;
+  }
+
+  private Reply send(Reply reply) {
+    ByteSink sent = new ByteSink(64);
+    ReplyCodec.encode(reply, sent, sent::block);
+    sentBytes += sent.size();
+    return ReplyCodec.decode(new ByteSource(sent.toByteArray()));
+  }
+
+  private static void release(List<IndexView> open) {
+    open.forEach(IndexView::close);
+    open.clear();
+  }
+
+  /** The heap that the last cursor holds. */
+  long cursorBytes() {
+    return requireNonNull(cursor).bytes();
   }
 
   private Reply inProtocol(Reply reply) {
@@ -205,6 +308,7 @@ final class SimulatedShards implements Subject, AutoCloseable {
 
   @Override
   public void reset() {
+    release(cursorViews);
     shards.forEach(LuceneIndex::abort);
     shards.clear();
   }

@@ -1,43 +1,42 @@
 package io.flotilla.node.search;
 
-import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.search.PendingParts.Callee;
 import io.flotilla.node.search.QueryCall.Part;
 import io.flotilla.node.search.ResultMemory.Reservation;
 import io.flotilla.node.work.Computation;
+import io.flotilla.search.common.DocumentAddress;
+import io.flotilla.search.query.QueryOptions;
+import io.flotilla.search.request.Answers;
 import io.flotilla.search.request.RequestLimits;
+import io.flotilla.search.request.Round;
+import io.flotilla.search.request.RowRequest;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.search.request.SearchResult;
-import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
-import java.util.concurrent.Future;
-import java.util.concurrent.FutureTask;
+import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Supplier;
+import java.util.function.Function;
+import org.jspecify.annotations.Nullable;
 
 /**
- * One query on the client's node. It asks each shard's leader for the slots that it expects there,
- * and asks again for those that were not served. Each slot thus contributes exactly once, and
- * continuous slot moves cannot starve the query.
+ * One query on the client's node. In each round it asks each shard's leader for the slots that it
+ * expects there, and asks again for those that were not served. Each slot thus contributes exactly
+ * once, and continuous slot moves cannot starve the query.
  */
 final class ClusterQuery {
-  /** Lets a shard's own error, which names the cause of a timeout, arrive first. */
-  private static final long GRACE_NANOS = TimeUnit.SECONDS.toNanos(1);
-
-  /** How often a pending call checks whether its shard has another leader. */
-  private static final long LEADER_CHECK_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
-
   /** Virtual threads are not preempted, so a long merge of few bytes yields this often. */
   private static final long TIME_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -46,63 +45,107 @@ final class ClusterQuery {
   /** The longest varint of an argument's length. */
   private static final int LENGTH_BYTES = 4;
 
-  private final Supplier<RouteTable> routes;
-  private final SearchCalls calls;
+  private final NodeSearch search;
   private final Index index;
   private final long version;
   private final byte[][] argv;
-  private final Reservation memory;
   private final BooleanSupplier isAbandoned;
-  private final SearchRequest request;
-  private final long deadlineNanos;
-  private final List<Reply> results = new ArrayList<>();
-  private SlotSet missing = SlotSet.ALL;
+  private final long startNanos = System.nanoTime();
+  private long timeoutMillis = QueryOptions.DEFAULT_TIMEOUT_MILLIS;
   private long yieldedNanos;
 
-  private record Pending(GroupId group, NodeId leader, long id, Future<Part> part) {}
-
-  /** Parses a query on an index that was found at this metadata version or an earlier one. */
-  ClusterQuery(
-      Supplier<RouteTable> routes,
-      SearchCalls calls,
-      Index index,
-      long version,
-      byte[][] argv,
-      Reservation memory,
-      BooleanSupplier isAbandoned) {
+  /** Prepares a query on an index that was found in the current metadata or an earlier version. */
+  ClusterQuery(NodeSearch search, Index index, byte[][] argv, BooleanSupplier isAbandoned) {
     if (Arrays.stream(argv).mapToLong(each -> LENGTH_BYTES + each.length).sum()
         > MAX_REQUEST_BYTES) {
       throw new CommandException("The query and its arguments are larger than 2 MiB");
     }
-    this.routes = routes;
-    this.calls = calls;
+    this.search = search;
     this.index = index;
-    this.version = version;
+    this.version = search.catalog().current().version();
     this.argv = argv;
-    this.memory = memory;
     this.isAbandoned = isAbandoned;
-    this.request =
+  }
+
+  /** Blocks until it has the reply, or throws the client's error. A cursor belongs to the user. */
+  Reply run(String user, boolean resp3) {
+    while (true) {
+      try {
+        return search.memory.run(this::deadlineNanos, memory -> attempt(memory, user, resp3));
+      } catch (CommandException e) {
+        if (!e.reply().equals(OpenViews.LOST) || System.nanoTime() - deadlineNanos() >= 0) {
+          throw e;
+        }
+      }
+    }
+  }
+
+  private long deadlineNanos() {
+    return startNanos + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
+  }
+
+  private Reply attempt(Reservation memory, String user, boolean resp3) {
+    requireClient();
+    SearchRequest request =
         Computation.call(
             QueryCall.bytes(argv),
             () -> SearchRequest.parse(index.definition(), argv, memory::add));
-    this.deadlineNanos = System.nanoTime() + TimeUnit.MILLISECONDS.toNanos(request.timeoutMillis());
+    timeoutMillis = request.timeoutMillis();
+    long requestBytes = memory.bytes();
+    ClusterView cluster = search.routes().view();
+    try (OpenViews views = new OpenViews(search.calls, argv)) {
+      SearchResult result;
+      Map<DocumentAddress, Reply> inlined = Map.of();
+      if (request instanceof RowRequest rows
+          && cluster.featureLevel() >= FeatureLevel.SEARCH_ROUNDS) {
+        boolean hasOneShard = cluster.shardsWithSlots().size() == 1;
+        List<Reply> answers =
+            search.statistics.select(
+                rows, index.id(), hasOneShard, round -> ask(round, views, memory));
+        inlined = Answers.inlined(answers);
+        result =
+            compute(memory, limits -> rows.merge(Answers.results(answers), true, resp3, limits));
+      } else {
+        List<Reply> parts = ask(null, views, memory);
+        result = compute(memory, limits -> request.merge(parts, resp3, limits));
+      }
+      return switch (result) {
+        case SearchResult.Complete complete -> complete.reply();
+        case SearchResult.Deferred deferred -> complete(deferred, inlined, views, memory);
+        case SearchResult.Cursor rows -> {
+          // From here on, only the cursor's rows are needed.
+          memory.add(requestBytes + rows.bytes() - memory.bytes());
+          ShardCursor cursor = new ShardCursor(rows, requestBytes, views.transfer(), search.calls);
+          yield search.cursors.open(
+              new Cursors.Owner(user, index.id()),
+              cursor,
+              new Cursors.Read(0, resp3, memory, deadlineNanos(), isAbandoned));
+        }
+      };
+    }
   }
 
-  /** Blocks until it has the complete result, or throws the client's error. */
-  SearchResult run(boolean resp3) {
-    if (!new RetryBudget(Duration.ofMillis(request.timeoutMillis())).retryUntil(this::askLeaders)) {
-      throw new CommandException(
-          "CLUSTERDOWN No leader served hash slot "
-              + missing.first()
-              + " before the search timed out");
-    }
+  private Reply complete(
+      SearchResult.Deferred result,
+      Map<DocumentAddress, Reply> inlined,
+      OpenViews views,
+      Reservation memory) {
+    List<Reply> contents =
+        Answers.contents(
+            result.documents(),
+            inlined,
+            wanted -> views.fetch(wanted, /* isLast= */ true, newParts(memory), this::isLeader));
+    return compute(memory, limits -> result.completion().apply(contents, limits));
+  }
+
+  private <T> T compute(Reservation memory, Function<RequestLimits, T> work) {
     yieldedNanos = System.nanoTime();
-    RequestLimits limits = new RequestLimits(this::yieldingNanoTime, deadlineNanos, memory::add);
+    RequestLimits limits = new RequestLimits(this::yieldingNanoTime, deadlineNanos(), memory::add);
     return Computation.call(
         memory.bytes(),
         () -> {
           requireClient();
-          return request.merge(results, resp3, limits);
+          return work.apply(limits);
         });
   }
 
@@ -112,65 +155,67 @@ final class ClusterQuery {
     }
   }
 
-  private boolean askLeaders() {
-    requireClient();
-    RouteTable table = routes.get();
-    List<Pending> pending = new ArrayList<>();
+  private PendingParts newParts(Reservation memory) {
+    return new PendingParts(search.calls, memory, deadlineNanos(), isAbandoned);
+  }
+
+  /** Returns parts that cover each slot once. Their views replace those of an earlier round. */
+  private List<Reply> ask(@Nullable Round round, OpenViews views, Reservation memory) {
+    views.close();
+    List<Reply> results = new ArrayList<>();
+    SlotSet[] missing = {SlotSet.ALL};
+    BooleanSupplier askLeaders =
+        () -> {
+          requireClient();
+          PendingParts parts = newParts(memory);
+          try {
+            for (Callee callee : callLeaders(round, missing[0], parts)) {
+              Part part = parts.await(callee, this::isLeader);
+              if (!part.slots().isEmpty()) {
+                if (round != null && Round.holdsView(part.result())) {
+                  views.add(results.size(), callee);
+                }
+                results.add(part.result());
+                missing[0] = missing[0].minus(part.slots());
+              }
+            }
+          } finally {
+            parts.cancel();
+          }
+          return missing[0].isEmpty();
+        };
+    if (!new RetryBudget(Duration.ofNanos(deadlineNanos() - System.nanoTime()))
+        .retryUntil(askLeaders)) {
+      throw new CommandException(
+          "CLUSTERDOWN No leader served hash slot "
+              + missing[0].first()
+              + " before the search timed out");
+    }
+    return results;
+  }
+
+  private List<Callee> callLeaders(@Nullable Round round, SlotSet missing, PendingParts parts) {
+    RouteTable table = search.routes();
+    List<Callee> callees = new ArrayList<>();
     for (ClusterView.Shard shard : table.view().shardsWithSlots()) {
       SlotSet slots = QueryCall.slotsOf(shard.slots()).intersection(missing);
       NodeId leader = table.leader(shard);
       if (leader != null && !slots.isEmpty()) {
-        pending.add(ask(shard.group(), leader, slots));
+        long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
+        QueryCall call =
+            new QueryCall(
+                shard.group(), index.id(), version, parts.remainingNanos(), slots, argv, id, round);
+        callees.add(new Callee(shard.group(), leader, id));
+        parts.start(callees.getLast(), SearchCalls.Service.QUERY, call.encode());
       }
     }
-    try {
-      for (Pending each : pending) {
-        Part part = await(each);
-        if (!part.slots().isEmpty()) {
-          results.add(part.result());
-          missing = missing.minus(part.slots());
-        }
-      }
-    } finally {
-      pending.stream()
-          .filter(each -> !each.part.isDone())
-          .forEach(each -> calls.cancel(each.leader, each.id));
-    }
-    return missing.isEmpty();
+    return callees;
   }
 
-  private Pending ask(GroupId group, NodeId leader, SlotSet slots) {
-    long leftNanos = Math.max(0, deadlineNanos - System.nanoTime());
-    long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
-    ByteSink body = new QueryCall(group, index.id(), version, leftNanos, slots, argv, id).encode();
-    memory.add(2L * body.size());
-    Duration timeout = Duration.ofNanos(leftNanos + GRACE_NANOS);
-    FutureTask<Part> part =
-        new FutureTask<>(() -> {
-          Reply reply = calls.call(leader, SearchCalls.Service.QUERY, body, timeout, memory);
-          memory.add(-2L * body.size());
-          return Part.of(reply);
-        });
-    Thread.startVirtualThread(part);
-    return new Pending(group, leader, id, part);
-  }
-
-  private Part await(Pending pending) {
-    while (true) {
-      Part part = ShardQuery.poll(pending.part, LEADER_CHECK_NANOS);
-      if (part != null) {
-        return part;
-      }
-      requireClient();
-      if (System.nanoTime() - deadlineNanos >= GRACE_NANOS) {
-        throw new CommandException(RequestLimits.TIMEOUT);
-      }
-      RouteTable table = routes.get();
-      ClusterView.Shard shard = table.view().shard(pending.group);
-      if (shard == null || !pending.leader.equals(table.leader(shard))) {
-        return Part.NONE;
-      }
-    }
+  private boolean isLeader(Callee callee) {
+    RouteTable table = search.routes();
+    ClusterView.Shard shard = table.view().shard(callee.group());
+    return shard != null && callee.node().equals(table.leader(shard));
   }
 
   @SuppressWarnings("ThreadPriorityCheck") // only a yield unmounts a busy virtual thread

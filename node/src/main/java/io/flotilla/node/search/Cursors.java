@@ -5,12 +5,15 @@ import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.HashMap;
+import java.time.Duration;
 import java.util.HexFormat;
-import java.util.Iterator;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -21,18 +24,52 @@ final class Cursors {
   /** Instead of a count, deletes the cursor. */
   static final long DELETE = -1;
 
+  /** The error if a node that has a cursor's rows or their content does not respond. */
+  static final String LOST = "Cursor is lost: its node did not respond; repeat the aggregation";
+
+  /** The time for one read. */
+  static final Duration READ_TIMEOUT = Duration.ofSeconds(5);
+
   private static final int MAX_CURSORS = 128;
   private static final int RANDOM_BITS = 36;
 
   /** Only the user who opened a cursor can use it, and only by naming its index. */
   record Owner(String user, long indexId) {}
 
-  private record Open(Owner owner, SearchResult.Cursor rows, Reservation memory, long readNanos) {}
+  /**
+   * One read of a cursor.
+   *
+   * @param count the number of rows, or 0 for the default
+   */
+  record Read(
+      long count,
+      boolean resp3,
+      Reservation memory,
+      long deadlineNanos,
+      BooleanSupplier isAbandoned) {}
+
+  /** The rows of a cursor, as in {@link SearchResult.Cursor}. */
+  interface Rows extends AutoCloseable {
+    /** Blocks until it has the next rows. If it throws, it can be repeated. */
+    Reply read(Read read, long cursorId);
+
+    boolean isExhausted();
+
+    long bytes();
+
+    long maxIdleMillis();
+
+    @Override
+    void close();
+  }
+
+  private record Open(
+      Owner owner, Rows rows, Reservation memory, ReentrantLock lock, AtomicLong readNanos) {}
 
   private final NodeId self;
   private final ResultMemory memory;
   private final LongSupplier nanoTime;
-  private final Map<Long, Open> byId = new HashMap<>();
+  private final Map<Long, Open> byId = new ConcurrentHashMap<>();
 
   Cursors(NodeId self, ResultMemory memory, LongSupplier nanoTime) {
     this.self = self;
@@ -49,17 +86,26 @@ final class Cursors {
     return HexFormat.fromHexDigitsToLong(node.hex(), 0, 4);
   }
 
-  /** Returns the first rows, and keeps the rest. */
-  Reply open(Owner owner, SearchResult.Cursor rows, boolean resp3) {
+  /** Returns the first rows, and keeps or closes the rest. */
+  Reply open(Owner owner, Rows rows, Read read) {
     long id = tag(self) << RANDOM_BITS | ThreadLocalRandom.current().nextLong(1, 1L << RANDOM_BITS);
-    Reply first = rows.read(0, id, resp3);
-    if (!rows.isExhausted()) {
-      keep(id, owner, rows);
+    boolean isKept = false;
+    try {
+      Reply first = rows.read(read, id);
+      if (!rows.isExhausted()) {
+        read.memory.add(-Math.min(rows.bytes(), read.memory.bytes()));
+        keep(id, owner, rows);
+        isKept = true;
+      }
+      return first;
+    } finally {
+      if (!isKept) {
+        rows.close();
+      }
     }
-    return first;
   }
 
-  private synchronized void keep(long id, Owner owner, SearchResult.Cursor rows) {
+  private synchronized void keep(long id, Owner owner, Rows rows) {
     expire();
     if (byId.size() >= MAX_CURSORS || byId.containsKey(id)) {
       throw new CommandException(
@@ -72,36 +118,71 @@ final class Cursors {
     }
     Reservation reservation = memory.new Reservation();
     reservation.add(rows.bytes());
-    byId.put(id, new Open(owner, rows, reservation, nanoTime.getAsLong()));
+    byId.put(
+        id,
+        new Open(
+            owner, rows, reservation, new ReentrantLock(), new AtomicLong(nanoTime.getAsLong())));
   }
 
-  /** Returns the next rows, or nil if the owner has no such cursor. A count of 0 is the default. */
-  synchronized Reply read(Owner owner, long id, long count, boolean resp3) {
+  /**
+   * Returns the next rows, or nil if the owner has no such cursor. A count of 0 is the default. An
+   * error deletes the cursor, so that a client never skips rows.
+   */
+  Reply read(Owner owner, long id, long count, boolean resp3) {
+    long deadlineNanos = System.nanoTime() + READ_TIMEOUT.toNanos();
     expire();
     Open cursor = byId.get(id);
     if (cursor == null || !cursor.owner.equals(owner)) {
       return Reply.NIL;
     }
-    Reply reply = count == DELETE ? Reply.OK : cursor.rows.read(count, id, resp3);
-    if (count == DELETE || cursor.rows.isExhausted()) {
-      byId.remove(id);
-      cursor.memory.close();
-    } else {
-      byId.put(id, new Open(owner, cursor.rows, cursor.memory, nanoTime.getAsLong()));
+    cursor.lock.lock();
+    boolean isKept = false;
+    try {
+      if (!byId.containsKey(id)) {
+        return Reply.NIL;
+      }
+      if (count == DELETE) {
+        return Reply.OK;
+      }
+      Reply reply =
+          memory.run(
+              () -> deadlineNanos,
+              reservation ->
+                  cursor.rows.read(
+                      new Read(count, resp3, reservation, deadlineNanos, () -> false), id));
+      cursor.readNanos.set(nanoTime.getAsLong());
+      isKept = !cursor.rows.isExhausted();
+      return reply;
+    } catch (CommandException e) {
+      throw e.reply().equals(OpenViews.LOST) ? new CommandException(LOST) : e;
+    } finally {
+      if (!isKept) {
+        delete(id);
+      }
+      cursor.lock.unlock();
     }
-    return reply;
   }
 
   /** Deletes the idle cursors. */
-  synchronized void expire() {
+  void expire() {
     long nowNanos = nanoTime.getAsLong();
-    for (Iterator<Open> each = byId.values().iterator(); each.hasNext(); ) {
-      Open cursor = each.next();
-      if (TimeUnit.NANOSECONDS.toMillis(nowNanos - cursor.readNanos)
-          > cursor.rows.maxIdleMillis()) {
-        each.remove();
-        cursor.memory.close();
+    byId.forEach((id, cursor) -> {
+      long idleMillis = TimeUnit.NANOSECONDS.toMillis(nowNanos - cursor.readNanos.get());
+      if (idleMillis > cursor.rows.maxIdleMillis() && cursor.lock.tryLock()) {
+        try {
+          delete(id);
+        } finally {
+          cursor.lock.unlock();
+        }
       }
+    });
+  }
+
+  private void delete(long id) {
+    Open cursor = byId.remove(id);
+    if (cursor != null) {
+      cursor.memory.close();
+      cursor.rows.close();
     }
   }
 }

@@ -13,7 +13,7 @@ import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.work.WorkQueue;
-import io.flotilla.search.request.SearchResult;
+import io.flotilla.search.request.IndexStatistics;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandGroup;
@@ -24,7 +24,6 @@ import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -51,6 +50,8 @@ public final class NodeSearch implements CommandFeature {
   final ResultMemory memory;
   final SearchCalls calls;
   final Cursors cursors;
+  final IndexStatistics statistics = new IndexStatistics();
+  private final HeldViews views;
 
   private final ClusterAccess cluster;
   private final Supplier<RouteTable> routes;
@@ -64,9 +65,11 @@ public final class NodeSearch implements CommandFeature {
     this.routes = routes;
     this.catalog = new IndexCatalog(cluster::metadata);
     this.memory = new ResultMemory(pool);
-    this.calls = new SearchCalls(self, memory);
+    this.views = new HeldViews(memory, System::nanoTime);
+    this.calls = new SearchCalls(self, memory, views);
     this.cursors = new Cursors(self, memory, System::nanoTime);
     calls.serve(SearchCalls.Service.QUERY, (body, reservation) -> QueryCall.Part.NONE.toReply());
+    calls.serve(SearchCalls.Service.CONTENT, (body, reservation) -> QueryCall.Part.NONE.toReply());
     calls.serve(
         SearchCalls.Service.AWAIT_VERSION,
         (body, reservation) ->
@@ -99,10 +102,14 @@ public final class NodeSearch implements CommandFeature {
         SearchCalls.Service.QUERY,
         (body, reservation) -> {
           QueryCall call = QueryCall.decode(body);
-          ShardQuery query = new ShardQuery(call, reservation);
+          ShardQuery query = new ShardQuery(call, reservation, views);
           return calls.cancellable(
               call.id(), query::cancel, () -> query.run(catalog, local, searchers).toReply());
         });
+    calls.serve(
+        SearchCalls.Service.CONTENT,
+        (body, reservation) ->
+            ContentCall.decode(body).serve(views, searchers, calls, reservation));
     tasks.every(
         Duration.ofMillis(200),
         Duration.ofSeconds(5),
@@ -113,6 +120,7 @@ public final class NodeSearch implements CommandFeature {
         "deleting unused cursors and index files",
         () -> {
           cursors.expire();
+          views.expire();
           local.deleteUnusedFiles();
         });
     return local;
@@ -132,18 +140,13 @@ public final class NodeSearch implements CommandFeature {
     return routes.get().view().nodes().keySet();
   }
 
-  /** Runs a query on all shards. Blocks, and throws the client's error. */
-  SearchResult run(Index index, byte[][] argv, boolean resp3, BooleanSupplier isAbandoned) {
-    try (Reservation reservation = memory.new Reservation()) {
-      long version = catalog.current().version();
-      return new ClusterQuery(routes, calls, index, version, argv, reservation, isAbandoned)
-          .run(resp3);
-    }
+  RouteTable routes() {
+    return routes.get();
   }
 
-  /** Like {@link #run}, for a query without a cursor. Returns its RESP2 reply. */
+  /** Runs a query without a cursor on all shards, and returns its RESP2 reply. Blocks. */
   Reply query(Index index, byte[][] argv) {
-    return ((SearchResult.Complete) run(index, argv, false, () -> false)).reply();
+    return new ClusterQuery(this, index, argv, () -> false).run("", false);
   }
 
   /** Blocks until the nodes that respond have applied a metadata version. */

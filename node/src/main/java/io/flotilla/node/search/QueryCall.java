@@ -2,6 +2,7 @@ package io.flotilla.node.search;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.search.request.Round;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -18,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param version a metadata version in which the name in {@code argv} refers to the index
  * @param slots the slots that the caller expects on the shard, and has no result for yet
  * @param id identifies the call when it is cancelled; 0 from a version that cancels none
+ * @param round null for the only round of level 5, and for requests without rows
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
 record QueryCall(
@@ -27,7 +29,8 @@ record QueryCall(
     long timeoutNanos,
     SlotSet slots,
     byte[][] argv,
-    long id) {
+    long id,
+    @Nullable Round round) {
   /** The error if the name no longer refers to that index. */
   static final Reply.Error INDEX_CHANGED =
       Reply.error("TRYAGAIN The index was dropped or replaced during the search");
@@ -60,7 +63,11 @@ record QueryCall(
             .varint(timeoutNanos);
     write(slots, sink).varint(argv.length);
     Arrays.stream(argv).forEach(sink::block);
-    return sink.u64(id);
+    sink.u64(id);
+    if (round != null) {
+      round.encode(sink);
+    }
+    return sink;
   }
 
   static QueryCall decode(ByteSource source) {
@@ -72,7 +79,8 @@ record QueryCall(
     byte[][] argv = new byte[source.count(1)][];
     Arrays.setAll(argv, i -> source.block());
     long id = source.remaining() > 0 ? source.u64() : 0;
-    return new QueryCall(group, indexId, version, timeoutNanos, slots, argv, id);
+    Round round = source.remaining() > 0 ? Round.decode(source) : null;
+    return new QueryCall(group, indexId, version, timeoutNanos, slots, argv, id, round);
   }
 
   /** The size of a query, from which the time to parse it follows. */

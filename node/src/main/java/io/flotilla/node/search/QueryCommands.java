@@ -8,8 +8,8 @@ import io.flotilla.node.search.ResultMemory.Reservation;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.Session;
-import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
@@ -25,6 +25,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 
 /** The commands that read an index. Any node handles them for the whole cluster, at either port. */
 final class QueryCommands {
@@ -47,6 +48,7 @@ final class QueryCommands {
               .complexity("O(N) where N is the number of rows"));
 
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
+  private static final Duration CURSOR_TIMEOUT = Cursors.READ_TIMEOUT.plusSeconds(2);
   private static final int MAX_ECHOED_NAME = 256;
 
   private final NodeSearch search;
@@ -141,12 +143,8 @@ final class QueryCommands {
 
   private Reply queryOnce(Call call) {
     Index index = resolve(call, call.argv[1]);
-    return switch (search.run(index, call.argv, call.resp3, call.isAbandoned)) {
-      case SearchResult.Complete complete -> complete.reply();
-      case SearchResult.Cursor rows ->
-          search.cursors.open(
-              new Cursors.Owner(call.permissions.user(), index.id()), rows, call.resp3);
-    };
+    return new ClusterQuery(search, index, call.argv, call.isAbandoned)
+        .run(call.permissions.user(), call.resp3);
   }
 
   private Index resolve(Call call, byte[] argument) {
@@ -169,15 +167,17 @@ final class QueryCommands {
   private Reply cursor(Call call) {
     long count = cursorCount(call.argv);
     long id = number(call.argv[3], "Bad cursor ID");
-    ByteSink body =
-        new ByteSink(64)
-            .block(Ascii.bytes(call.permissions.user()))
-            .varint(resolve(call, call.argv[2]).id())
-            .signed(id)
-            .signed(count)
-            .u8(call.resp3 ? 1 : 0);
+    long indexId = resolve(call, call.argv[2]).id();
+    LongFunction<ByteSink> body =
+        rows ->
+            new ByteSink(64)
+                .block(Ascii.bytes(call.permissions.user()))
+                .varint(indexId)
+                .signed(id)
+                .signed(rows)
+                .u8(call.resp3 ? 1 : 0);
     for (NodeId node : search.nodes()) {
-      Reply reply = Cursors.mayHave(node, id) ? readCursorOn(node, body) : Reply.NIL;
+      Reply reply = Cursors.mayHave(node, id) ? readCursorOn(node, body, count) : Reply.NIL;
       if (!reply.equals(Reply.NIL)) {
         return reply;
       }
@@ -187,12 +187,24 @@ final class QueryCommands {
   }
 
   /** Rows may be lost with a failed call, so the error is not one that clients retry. */
-  private Reply readCursorOn(NodeId node, ByteSink body) {
+  private Reply readCursorOn(NodeId node, LongFunction<ByteSink> body, long count) {
+    try {
+      return callCursor(node, body.apply(count));
+    } catch (CommandException e) {
+      if (e.reply().code().equals("OOM")) {
+        // The rows may have been read but not sent, and the next read must not skip them.
+        var unused = callCursor(node, body.apply(Cursors.DELETE));
+      }
+      throw e;
+    }
+  }
+
+  private Reply callCursor(NodeId node, ByteSink body) {
     try (Reservation memory = search.memory.new Reservation()) {
-      Reply reply = search.calls.call(node, SearchCalls.Service.CURSOR, body, TIMEOUT, memory);
+      Reply reply =
+          search.calls.call(node, SearchCalls.Service.CURSOR, body, CURSOR_TIMEOUT, memory);
       if (reply == null) {
-        throw new CommandException(
-            "Cursor is lost: its node did not respond; repeat the aggregation");
+        throw new CommandException(Cursors.LOST);
       }
       return reply;
     }

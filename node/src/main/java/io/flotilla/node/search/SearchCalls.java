@@ -41,6 +41,7 @@ import org.slf4j.LoggerFactory;
  *   CALL  := service:u8 body     → transfer:u64 length:u32 heapBytes:u64 chunk
  *   FETCH := transfer:u64        → chunk
  *   CANCEL := call:u64           → nothing; earlier versions reject it
+ *   RENEW := call:u64            → nothing; from level 6 on
  * </pre>
  *
  * <p>The chunks form a reply in the format of {@link ReplyCodec}. Thread-safe.
@@ -50,6 +51,8 @@ final class SearchCalls {
   private static final PeerCalls.Subject CALL = new PeerCalls.Subject(60, "SEARCH_CALL");
   private static final PeerCalls.Subject FETCH = new PeerCalls.Subject(61, "SEARCH_FETCH");
   private static final PeerCalls.Subject CANCEL = new PeerCalls.Subject(62, "SEARCH_CANCEL");
+  private static final PeerCalls.Subject RENEW = new PeerCalls.Subject(63, "SEARCH_RENEW");
+
   private static final int FIRST_CHUNK_BYTES = 32 << 10;
   private static final int CHUNK_BYTES = 256 << 10;
   private static final int MAX_FETCHES_PER_NODE = 8;
@@ -61,7 +64,9 @@ final class SearchCalls {
   enum Service {
     QUERY(1),
     CURSOR(2),
-    AWAIT_VERSION(3);
+    AWAIT_VERSION(3),
+    /** From level 6 on. */
+    CONTENT(4);
 
     private final int number;
 
@@ -77,6 +82,7 @@ final class SearchCalls {
 
   private final NodeId self;
   private final ResultMemory memory;
+  private final HeldViews views;
   private final Map<Integer, Handler> handlers = new ConcurrentHashMap<>();
   private final Map<Long, BlockingQueue<CompletableFuture<byte[]>>> transfers =
       new ConcurrentHashMap<>();
@@ -84,7 +90,8 @@ final class SearchCalls {
   private final Map<Long, Runnable> cancellations = new ConcurrentHashMap<>();
   private volatile @Nullable PeerCalls peers;
 
-  SearchCalls(NodeId self, ResultMemory memory) {
+  SearchCalls(NodeId self, ResultMemory memory, HeldViews views) {
+    this.views = views;
     this.self = self;
     this.memory = memory;
   }
@@ -102,6 +109,12 @@ final class SearchCalls {
           cancel(self, body.getLong());
           return CompletableFuture.completedFuture(new byte[0]);
         });
+    incoming.register(
+        RENEW,
+        (from, body) -> {
+          renew(self, body.getLong());
+          return CompletableFuture.completedFuture(new byte[0]);
+        });
     peers = outgoing;
   }
 
@@ -117,13 +130,35 @@ final class SearchCalls {
     }
   }
 
-  /** Asks a node to stop a call. If the request is lost, the call ends at its deadline. */
+  /**
+   * Asks a node to stop a call, and to release its view. If the request is lost, both end at their
+   * deadlines.
+   */
   void cancel(NodeId node, long id) {
-    PeerCalls connected = peers;
     if (node.equals(self)) {
       cancellations.getOrDefault(id, () -> {}).run();
-    } else if (connected != null) {
-      var unused = connected.call(node, CANCEL, Long.BYTES, out -> out.putLong(id), FETCH_TIMEOUT);
+      // Closing a view's last reference closes files, which a peer's event loop must not do.
+      if (views.has(id)) {
+        Thread.startVirtualThread(() -> views.release(id));
+      }
+    } else {
+      notify(node, CANCEL, id);
+    }
+  }
+
+  /** Asks a node to keep the view of a call for longer. */
+  void renew(NodeId node, long id) {
+    if (node.equals(self)) {
+      views.renew(id);
+    } else {
+      notify(node, RENEW, id);
+    }
+  }
+
+  private void notify(NodeId node, PeerCalls.Subject subject, long id) {
+    PeerCalls connected = peers;
+    if (connected != null) {
+      var unused = connected.call(node, subject, Long.BYTES, out -> out.putLong(id), FETCH_TIMEOUT);
     }
   }
 

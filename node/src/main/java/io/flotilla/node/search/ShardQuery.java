@@ -8,6 +8,8 @@ import io.flotilla.search.replica.IndexStatus;
 import io.flotilla.search.replica.ReplicaIndex;
 import io.flotilla.search.replica.ShardView;
 import io.flotilla.search.request.RequestLimits;
+import io.flotilla.search.request.Round;
+import io.flotilla.search.request.RowRequest;
 import io.flotilla.search.request.SearchRequest;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
@@ -32,6 +34,7 @@ final class ShardQuery {
 
   private final QueryCall call;
   private final Reservation memory;
+  private final HeldViews views;
   private final long deadlineNanos;
 
   /** Completes early if the query is cancelled. */
@@ -39,7 +42,8 @@ final class ShardQuery {
 
   private volatile @Nullable Future<Part> queued;
 
-  ShardQuery(QueryCall call, Reservation memory) {
+  ShardQuery(QueryCall call, Reservation memory, HeldViews views) {
+    this.views = views;
     this.call = call;
     this.memory = memory;
     this.deadlineNanos = System.nanoTime() + call.timeoutNanos();
@@ -142,6 +146,8 @@ final class ShardQuery {
       return part.get(nanos, TimeUnit.NANOSECONDS);
     } catch (TimeoutException pending) {
       return null;
+    } catch (CancellationException dropped) {
+      return Part.NONE;
     } catch (InterruptedException e) {
       Thread.currentThread().interrupt();
       throw new CommandException("CLUSTERDOWN The node is shutting down");
@@ -151,6 +157,22 @@ final class ShardQuery {
       }
       throw e.getCause() instanceof CommandException error ? error : SearchCalls.unexpected(e);
     }
+  }
+
+  private Reply compute(SearchRequest request, ShardView view, RequestLimits limits)
+      throws IOException {
+    Round round = call.round();
+    if (round == null || !(request instanceof RowRequest rows)) {
+      return request.runOnShard(view.index(), view.excluded(), limits);
+    }
+    Reply answer = round.answer(rows, view.index(), view.excluded(), limits);
+    if (Round.holdsView(answer)) {
+      views.hold(call.id(), rows, view.index());
+      if (part.isDone()) {
+        views.release(call.id());
+      }
+    }
+    return answer;
   }
 
   private Part search(SearchRequest request, ShardView view, ReplicaIndex local) {
@@ -163,7 +185,7 @@ final class ShardQuery {
               () -> part.isDone() ? deadlineNanos : System.nanoTime(), deadlineNanos, memory::add);
       return view.slots().isEmpty()
           ? Part.NONE
-          : new Part(view.slots(), request.runOnShard(view.index(), view.excluded(), limits));
+          : new Part(view.slots(), compute(request, view, limits));
     } catch (IOException | UncheckedIOException | InternalError e) {
       local.reportUnreadable(new IOException("a query cannot read the index: " + e, e));
       return Part.NONE;

@@ -6,10 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.search.ResultMemory.Reservation;
-import io.flotilla.search.request.SearchResult;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
@@ -21,21 +22,100 @@ final class CursorsTest {
   private static final long MIB = 1 << 20;
 
   private long nanos;
+  private boolean isLost;
+  private int closed;
   private final MemoryPool pool = new MemoryPool(16 * MIB);
   private final ResultMemory memory = new ResultMemory(pool);
   private final Cursors cursors = new Cursors(NODE, memory, () -> nanos);
 
   /** An endless result that replies with its ID. */
-  private record Rows(long bytes, long maxIdleMillis, boolean isExhausted)
-      implements SearchResult.Cursor {
+  private final class Rows implements Cursors.Rows {
+    private final long bytes;
+
+    Rows(long bytes) {
+      this.bytes = bytes;
+    }
+
     @Override
-    public Reply read(long count, long cursorId, boolean resp3) {
+    public Reply read(Cursors.Read read, long cursorId) {
+      if (isLost) {
+        throw new CommandException(OpenViews.LOST);
+      }
       return Reply.integer(cursorId);
+    }
+
+    @Override
+    public boolean isExhausted() {
+      return false;
+    }
+
+    @Override
+    public long bytes() {
+      return bytes;
+    }
+
+    @Override
+    public long maxIdleMillis() {
+      return 1000;
+    }
+
+    @Override
+    public void close() {
+      closed++;
     }
   }
 
   private long open(long bytes) {
-    return ((Reply.Int) cursors.open(OWNER, new Rows(bytes, 1000, false), false)).value();
+    try (Reservation search = memory.new Reservation()) {
+      Cursors.Read first = new Cursors.Read(0, false, search, 0, () -> false);
+      return ((Reply.Int) cursors.open(OWNER, new Rows(bytes), first)).value();
+    }
+  }
+
+  @Test
+  void cursorWhoseContentIsLostIsDeleted() {
+    long id = open(1);
+    isLost = true;
+    assertThatThrownBy(() -> cursors.read(OWNER, id, 0, false)).hasMessage(Cursors.LOST);
+    assertThat(closed).isOne();
+    assertThat(cursors.read(OWNER, id, 0, false)).isEqualTo(Reply.NIL);
+  }
+
+  @Test
+  void searchWaitsUntilAnotherHasReleasedItsMemory() {
+    Reservation other = memory.new Reservation();
+    other.add(5 * MIB);
+    AtomicInteger attempts = new AtomicInteger();
+    long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+    long reserved =
+        memory.run(
+            () -> deadlineNanos,
+            search -> {
+              assertThat(pool.reservedBytes())
+                  .as("no memory of earlier attempts")
+                  .isLessThan(6 * MIB);
+              if (attempts.incrementAndGet() == 3) {
+                other.close();
+              }
+              search.add(MIB);
+              search.add(4 * MIB);
+              return search.bytes();
+            });
+    assertThat(reserved).isEqualTo(5 * MIB);
+    assertThat(attempts).hasValue(3);
+  }
+
+  @Test
+  void searchThatCanNeverFitDoesNotWait() {
+    long deadlineNanos = System.nanoTime() + TimeUnit.HOURS.toNanos(1);
+    assertThatThrownBy(() ->
+            memory.run(
+                () -> deadlineNanos,
+                search -> {
+                  search.add(9 * MIB);
+                  return true;
+                }))
+        .hasMessage(ResultMemory.EXCEEDED);
   }
 
   @Test

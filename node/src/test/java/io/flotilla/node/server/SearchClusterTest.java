@@ -26,7 +26,6 @@ import java.util.concurrent.Callable;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
-import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
@@ -123,25 +122,55 @@ final class SearchClusterTest {
   @Test
   @Order(1)
   void searchOfAClientThatHasGoneStopsOnEveryNode() throws IOException {
-    Supplier<List<Long>> searching =
-        () ->
-            nodes.names().stream()
-                .map(node -> requireNonNull(nodes.node(node).member()).shards().heap().pool())
-                .map(pool -> pool.reservedBytes(MemoryUse.SEARCH))
-                .toList();
     try (RespConnection writer = connect("n1", "plain")) {
       create(writer, "gone", 600, "x".repeat(10_000));
       assertFindsAll(writer, "gone", 600);
     }
-    await().until(searching::get, bytes -> bytes.stream().allMatch(each -> each == 0));
+    await().until(this::searchBytes, bytes -> bytes.stream().allMatch(each -> each == 0));
     String filter = " FILTER " + "strlen(upper(@body))+".repeat(50) + "1>0";
     try (Socket client = new Socket(InetAddress.getLoopbackAddress(), nodes.port("n2", "plain"))) {
       client.setSoLinger(true, 0);
       String query = "FT.AGGREGATE gone * TIMEOUT 0 LOAD 1 @body" + filter.repeat(50) + "\r\n";
       client.getOutputStream().write(Ascii.bytes(query));
-      await().until(searching::get, bytes -> bytes.stream().filter(each -> each > 0).count() > 1);
+      await()
+          .until(this::searchBytes, bytes -> bytes.stream().filter(each -> each > 0).count() > 1);
     }
-    await().until(searching::get, bytes -> bytes.stream().allMatch(each -> each == 0));
+    await().until(this::searchBytes, bytes -> bytes.stream().allMatch(each -> each == 0));
+  }
+
+  /** It runs before the tests that leave cursors. */
+  @Test
+  @Order(2)
+  void deepPagesAndCursorsFetchTheirContentAndReleaseTheirViews() {
+    String body = "x".repeat(6000);
+    try (RespConnection client = connect("n2", "plain")) {
+      create(client, "deep", 200, body);
+      assertThat(
+              Notation.inline(
+                  call(client, "FT.SEARCH deep * SORTBY n LIMIT 150 1 RETURN 1 n TIMEOUT 60000")))
+          .isEqualTo("[200, \"deep:150\", [\"n\", \"150\"]]");
+      String aggregate =
+          "FT.AGGREGATE deep * TIMEOUT 60000 LOAD 1 body SORTBY 2 @n ASC MAX 200 WITHCURSOR COUNT 1";
+      Reply deleted = elements(call(client, aggregate)).getLast();
+      Reply read = elements(call(client, aggregate)).getLast();
+      call(client, "FT.CURSOR DEL deep " + Notation.inline(deleted));
+      call(client, "DEL deep:199");
+      List<? extends Reply> rows =
+          elements(
+              elements(call(client, "FT.CURSOR READ deep " + Notation.inline(read) + " COUNT 999"))
+                  .getFirst());
+      assertThat(rows).hasSize(200);
+      assertThat(Notation.inline(rows.getLast()))
+          .isEqualTo("[\"body\", \"x\"*6000, \"n\", \"199\"]");
+    }
+    await().until(this::searchBytes, bytes -> bytes.stream().allMatch(each -> each == 0));
+  }
+
+  private List<Long> searchBytes() {
+    return nodes.names().stream()
+        .map(node -> requireNonNull(nodes.node(node).member()).shards().heap().pool())
+        .map(pool -> pool.reservedBytes(MemoryUse.SEARCH))
+        .toList();
   }
 
   @Test

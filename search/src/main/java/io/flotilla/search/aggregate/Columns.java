@@ -15,7 +15,9 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -31,6 +33,9 @@ final class Columns {
   private final Budget parsing;
   private final List<Load> loads = new ArrayList<>();
   private final Map<String, Integer> visible = new LinkedHashMap<>();
+
+  /** Properties that become visible when they are first used. */
+  private final Map<String, Integer> offered = new HashMap<>();
 
   /** The columns that a step reads. The others are only printed. */
   private final BitSet used = new BitSet();
@@ -63,6 +68,11 @@ final class Columns {
     return column;
   }
 
+  /** Names a column that is printed only if a step or LOAD refers to it. */
+  void offer(String name, int column) {
+    offered.put(name, column);
+  }
+
   /** Adds a column that is read from each document. */
   int load(IOFunction<Hit, Datum> source) {
     if (isGrouped) {
@@ -93,9 +103,9 @@ final class Columns {
   /** Returns the column of a property. A field of the schema is loaded on its first use. */
   int resolve(String property) {
     String name = Property.name(property);
-    Integer column = visible.get(name);
+    Integer column = visible.getOrDefault(name, offered.get(name));
     if (column != null) {
-      return use(column);
+      return use(define(name, column));
     }
     FieldDefinition field = definition.field(name);
     if (isGrouped || (field == null && allFields == NONE && !name.equals(FieldPath.KEY))) {
@@ -119,6 +129,7 @@ final class Columns {
   void group(Map<String, Integer> properties) {
     isGrouped = true;
     allFields = NONE;
+    offered.clear();
     visible.clear();
     visible.putAll(properties);
   }
@@ -130,6 +141,52 @@ final class Columns {
         row[load.column] = load.source.apply(hit);
       }
     }
+  }
+
+  /** Whether the result has columns that are loaded only to be printed. */
+  boolean hasContent() {
+    return !isGrouped && loads.stream().anyMatch(load -> !used.get(load.column));
+  }
+
+  /** Creates a document's row. One that defers its content has a further column for its address. */
+  Datum[] newRow(int number, boolean defers) {
+    Datum[] row = Rows.empty(defers ? width + 1 : width);
+    if (defers) {
+      row[width] = Datum.of(number);
+    }
+    return row;
+  }
+
+  boolean hasAddress(Datum[] row) {
+    return row.length > width;
+  }
+
+  /** Decodes a row of one of the merged parts. */
+  Datum[] decode(Reply encoded, int part) {
+    Datum[] row = Rows.decode(encoded).toArray(Datum[]::new);
+    if (hasAddress(row)) {
+      Rows.addPart(row, part);
+    }
+    return row;
+  }
+
+  /** Loads and encodes the columns that no step reads. */
+  Reply content(Hit hit, Budget budget) throws IOException {
+    Datum[] row = Rows.empty(width);
+    read(hit, row, false);
+    return Rows.encode(Arrays.asList(row), budget);
+  }
+
+  /** Returns a copy of a row that has its {@link #content}. */
+  Datum[] with(Datum[] row, Reply content) {
+    Datum[] whole = row.clone();
+    List<Datum> values = Rows.decode(content);
+    for (Load load : loads) {
+      if (!used.get(load.column)) {
+        whole[load.column] = values.get(load.column);
+      }
+    }
+    return whole;
   }
 
   /** Returns the names and values that the client receives. */

@@ -9,6 +9,7 @@ import java.util.HashMap;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 
 /**
  * GROUPBY. Groups are ordered by their values, so that the result does not depend on the shards.
@@ -86,7 +87,7 @@ record GroupStep(List<Integer> columns, Map<Integer, Reducer> reducers) implemen
     }
 
     @Override
-    public void merge(Reply item) {
+    public void merge(Reply item, Function<Reply, Datum[]> rows) {
       Iterator<? extends Reply> states = Parts.list(Parts.at(item, 1)).iterator();
       for (Accumulator accumulator : group(Rows.decode(Parts.at(item, 0)))) {
         accumulator.merge(Rows.decode(states.next()), budget);

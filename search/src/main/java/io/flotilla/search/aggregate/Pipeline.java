@@ -4,12 +4,14 @@ import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
 import io.flotilla.search.common.Parts;
 import io.flotilla.search.expression.Datum;
+import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.IntConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,13 +22,6 @@ import org.jspecify.annotations.Nullable;
  * pipeline that has none before its LIMIT or its end gets a sort by key, so that paging is stable.
  */
 public final class Pipeline {
-  /**
-   * The result.
-   *
-   * @param total the number of rows before the final SORTBY and LIMIT
-   */
-  public record Result(long total, List<Reply> rows) {}
-
   private final Selection selection;
   private final boolean needsScores;
   private final Columns columns;
@@ -59,7 +54,7 @@ public final class Pipeline {
   }
 
   /** As in Redis, a SORTBY without a MAX or any LIMIT keeps ten rows. */
-  private static List<Step> withSortLimits(List<Step> parsed) {
+  static List<Step> withSortLimits(List<Step> parsed) {
     List<Step> steps = new ArrayList<>();
     for (Step step : parsed.reversed()) {
       if (step instanceof SortStep sort && sort.limit() == SortStep.UNLIMITED) {
@@ -80,17 +75,22 @@ public final class Pipeline {
     return next instanceof Step.Limit limit ? limit.page().end() : SortStep.UNLIMITED;
   }
 
-  /** Returns one shard's number of rows, and its state of the merged step. */
-  public Reply runOnShard(ShardSearch shard) throws IOException {
+  /**
+   * Returns one shard's number of rows, and its state of the merged step.
+   *
+   * @param deferred receives the documents whose content is left out; null if the rows need it
+   */
+  public Reply runOnShard(ShardSearch shard, @Nullable IntConsumer deferred) throws IOException {
     Budget budget = shard.budget();
     Step.State state = mergedStep.start(columns.width(), budget);
+    boolean hasContent = columns.hasContent();
     long[] total = {0};
     shard.forEach(
         selection,
         needsScores,
         hit -> {
           budget.work(10L * columns.width());
-          Datum[] row = Rows.empty(columns.width());
+          Datum[] row = columns.newRow(hit.number(), hasContent && deferred != null);
           columns.read(hit, row, true);
           for (Step.PerRow step : shardSteps) {
             if (!step.process(row, budget)) {
@@ -98,47 +98,37 @@ public final class Pipeline {
             }
           }
           total[0]++;
-          if (state.keeps(row)) {
+          if (hasContent && deferred == null && state.keeps(row)) {
             columns.read(hit, row, false);
           }
           state.add(row);
         });
-    return Reply.array(Reply.integer(total[0]), Reply.array(state.encode()));
+    Reply part = Reply.array(Reply.integer(total[0]), Reply.array(state.encode()));
+    if (hasContent && deferred != null) {
+      state.finish().forEach(row -> deferred.accept(Rows.address(row).number()));
+    }
+    return part;
+  }
+
+  /** Reads the columns that no step uses. */
+  public Reply content(Hit hit, Budget budget) throws IOException {
+    return columns.content(hit, budget);
   }
 
   /** Merges the shards' parts, and runs the remaining steps. */
-  public Result merge(List<Reply> parts, Budget budget) {
+  public ResultRows merge(List<Reply> parts, Budget budget) {
     Step.State merged = mergedStep.start(columns.width(), budget);
-    parts.forEach(part -> Parts.list(Parts.at(part, 1)).forEach(merged::merge));
+    for (int part = 0; part < parts.size(); part++) {
+      for (Reply item : Parts.list(Parts.at(parts.get(part), 1))) {
+        int from = part;
+        merged.merge(item, row -> columns.decode(row, from));
+      }
+    }
     List<Datum[]> rows = merged.finish();
     long total =
         mergedStep instanceof GroupStep || selection.nearest() != null
             ? rows.size()
             : Parts.sum(parts, 0);
-    for (Step step : finalSteps) {
-      rows = run(step, rows, budget);
-      total = step instanceof GroupStep || step instanceof Step.Filter ? rows.size() : total;
-    }
-    return new Result(total, rows.stream().map(row -> columns.print(row, budget)).toList());
-  }
-
-  private List<Datum[]> run(Step step, List<Datum[]> rows, Budget budget) {
-    return switch (step) {
-      case Step.Limit limit -> limit.page().of(rows);
-      case Step.PerRow perRow ->
-          rows.stream()
-              .filter(row -> {
-                boolean isKept = perRow.process(row, budget);
-                budget.releaseScratch();
-                budget.hold(step instanceof Step.Apply apply ? row[apply.column()].bytes() : 0);
-                return isKept;
-              })
-              .toList();
-      case Step.Collecting collecting -> {
-        Step.State state = collecting.start(columns.width(), budget);
-        rows.forEach(state::add);
-        yield state.finish();
-      }
-    };
+    return ResultRows.of(total, rows, finalSteps, columns, budget);
   }
 }

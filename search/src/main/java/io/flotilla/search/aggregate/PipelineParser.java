@@ -89,7 +89,7 @@ public final class PipelineParser {
         .forEach((name, target) -> columns.define(name, columns.load(hit -> hit.distance(target))));
     if (addsScores) {
       computed.add("__score");
-      columns.define("__score", columns.load(hit -> Datum.of(hit.score())));
+      columns.define("__score", columns.use(columns.load(hit -> Datum.of(hit.score()))));
     }
     SortStep nearest = selection.nearest() == null ? null : byDistance(selection.nearest());
     unresolved.forEach(Runnable::run);

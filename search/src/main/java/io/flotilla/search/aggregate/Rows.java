@@ -1,6 +1,7 @@
 package io.flotilla.search.aggregate;
 
 import io.flotilla.search.common.Budget;
+import io.flotilla.search.common.DocumentAddress;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -19,6 +20,16 @@ final class Rows {
     Datum[] row = new Datum[width];
     Arrays.fill(row, Datum.None.MISSING);
     return row;
+  }
+
+  /** The last column has a document's number, and the client's node adds its part. */
+  static void addPart(Datum[] row, int part) {
+    row[row.length - 1] = Datum.of(row[row.length - 1].number() + part * 0x1p32);
+  }
+
+  static DocumentAddress address(Datum[] row) {
+    long address = (long) row[row.length - 1].number();
+    return new DocumentAddress((int) (address >> Integer.SIZE), (int) address);
   }
 
   static long bytes(Datum[] row) {

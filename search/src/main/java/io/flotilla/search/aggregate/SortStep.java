@@ -6,6 +6,7 @@ import io.flotilla.search.expression.Datum;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Function;
 
 /** SORTBY, which keeps only the first rows. */
 record SortStep(List<Key> keys, int limit) implements Step.Collecting {
@@ -30,12 +31,12 @@ record SortStep(List<Key> keys, int limit) implements Step.Collecting {
 
       @Override
       public List<Reply> encode() {
-        return first.items().stream().map(row -> Rows.encode(Arrays.asList(row), budget)).toList();
+        return first.sorted().stream().map(row -> Rows.encode(Arrays.asList(row), budget)).toList();
       }
 
       @Override
-      public void merge(Reply item) {
-        add(Rows.decode(item).toArray(Datum[]::new));
+      public void merge(Reply item, Function<Reply, Datum[]> rows) {
+        add(rows.apply(item));
       }
 
       @Override

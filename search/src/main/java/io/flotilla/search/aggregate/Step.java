@@ -6,6 +6,7 @@ import io.flotilla.search.expression.Datum;
 import io.flotilla.search.expression.Expression;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.function.Function;
 
 /** A step of a pipeline. Immutable. */
 sealed interface Step {
@@ -30,8 +31,8 @@ sealed interface Step {
     /** The state as items for another node. */
     List<Reply> encode();
 
-    /** Adds one item of another node's state. */
-    void merge(Reply item);
+    /** Adds one item of another node's state. The function decodes a whole row. */
+    void merge(Reply item, Function<Reply, Datum[]> rows);
 
     List<Datum[]> finish();
   }

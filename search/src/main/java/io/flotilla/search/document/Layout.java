@@ -17,7 +17,7 @@ import org.apache.lucene.util.BytesRef;
 /** The Lucene fields of a document, and the encoding of their terms. */
 public final class Layout {
   /** Raise this when a value would get a different document. Older files are then rebuilt. */
-  public static final int VERSION = 1;
+  public static final int VERSION = 2;
 
   /** A term that consists of the slot and the key. */
   public static final String ID = "id";

@@ -15,6 +15,7 @@ import org.apache.lucene.search.IndexSearcher;
 import org.apache.lucene.search.Query;
 import org.apache.lucene.search.ScoreMode;
 import org.apache.lucene.search.Weight;
+import org.apache.lucene.search.similarities.Similarity;
 import org.apache.lucene.util.Bits;
 
 /**
@@ -23,7 +24,6 @@ import org.apache.lucene.util.Bits;
  */
 public final class IndexView implements AutoCloseable {
   private final IndexReader reader;
-  private final IndexSearcher searcher;
 
   /**
    * The documents that were replaced or deleted after the reader was opened, in ascending order.
@@ -36,8 +36,6 @@ public final class IndexView implements AutoCloseable {
     this.fileBytes = fileBytes;
     this.reader = reader;
     this.hidden = hidden;
-    this.searcher = new IndexSearcher(reader);
-    searcher.setQueryCache(null);
   }
 
   /** Adds a reference, which needs its own {@link #close}. */
@@ -52,7 +50,11 @@ public final class IndexView implements AutoCloseable {
   }
 
   /** Prepares a query. Its matches must be checked against {@link #liveDocs}. */
-  public Weight prepare(Query query, boolean needsScores) throws IOException {
+  public Weight prepare(Query query, boolean needsScores, Similarity similarity)
+      throws IOException {
+    IndexSearcher searcher = new IndexSearcher(reader);
+    searcher.setQueryCache(null);
+    searcher.setSimilarity(similarity);
     return searcher.createWeight(
         searcher.rewrite(query),
         needsScores ? ScoreMode.COMPLETE : ScoreMode.COMPLETE_NO_SCORES,

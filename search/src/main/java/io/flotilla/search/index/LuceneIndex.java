@@ -6,6 +6,7 @@ import io.flotilla.search.document.DocumentMapper;
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.Layout;
 import io.flotilla.search.document.SourceValue;
+import io.flotilla.search.document.TextNorm;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -82,6 +83,7 @@ public final class LuceneIndex implements Closeable {
             files,
             new IndexWriterConfig(null)
                 .setCodec(VectorFormat.codec(definition))
+                .setSimilarity(TextNorm.INDEXING)
                 .setMergePolicy(planner)
                 .setMergeScheduler(merges)
                 .setOpenMode(mode)

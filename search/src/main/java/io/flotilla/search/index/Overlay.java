@@ -3,6 +3,7 @@ package io.flotilla.search.index;
 import io.flotilla.search.document.DocumentMapper;
 import io.flotilla.search.document.Fingerprint;
 import io.flotilla.search.document.SourceValue;
+import io.flotilla.search.document.TextNorm;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.io.Closeable;
 import java.io.IOException;
@@ -161,6 +162,7 @@ final class Overlay implements Closeable {
       for (Entry entry : changes.values()) {
         if (entry.document != null && entry.searchable == null) {
           MemoryIndex memory = MemoryIndex.fromDocument(entry.document, null);
+          memory.setSimilarity(TextNorm.INDEXING);
           memory.freeze();
           entry.searchable = memory.createSearcher().getIndexReader();
           searchables++;

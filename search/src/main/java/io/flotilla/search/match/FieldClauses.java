@@ -3,54 +3,24 @@ package io.flotilla.search.match;
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.GeoPoint;
 import io.flotilla.search.document.Layout;
-import io.flotilla.search.document.Stemmer;
 import io.flotilla.search.expression.Datum;
 import io.flotilla.search.schema.FieldDefinition;
-import io.flotilla.search.schema.FieldFlag;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.commands.geo.GeoDistance;
 import java.util.List;
-import java.util.stream.Stream;
 import org.apache.lucene.document.DoubleField;
 import org.apache.lucene.document.LatLonPoint;
 import org.apache.lucene.geo.GeoUtils;
 import org.apache.lucene.index.Term;
 import org.apache.lucene.search.ConstantScoreQuery;
-import org.apache.lucene.search.PhraseQuery;
 import org.apache.lucene.search.Query;
-import org.apache.lucene.search.SynonymQuery;
 import org.apache.lucene.search.TermInSetQuery;
 import org.apache.lucene.search.TermQuery;
 import org.apache.lucene.util.BytesRef;
-import org.jspecify.annotations.Nullable;
 
 /** Creates the clauses that search one field. */
 public final class FieldClauses {
   private FieldClauses() {}
-
-  /** Matches a word, or any word with this stem unless the stem is null. */
-  public static Clause word(FieldDefinition field, String word, @Nullable String stem) {
-    if (stem == null || field.has(FieldFlag.NOSTEM)) {
-      return Clause.leaf(budget -> new TermQuery(term(field, word, budget)));
-    }
-    return Clause.leaf(budget -> {
-      SynonymQuery.Builder forms = new SynonymQuery.Builder(Layout.name(field));
-      Stream.of(word, stem, Stemmer.MARKER + stem)
-          .distinct()
-          .forEach(form -> forms.addTerm(term(field, form, budget)));
-      return forms.build();
-    });
-  }
-
-  /** Matches consecutive words exactly. */
-  public static Clause phrase(FieldDefinition field, List<String> words) {
-    return Clause.leaf(budget -> {
-      budget.hold((long) words.size() * MeteredQuery.TERM_BYTES);
-      PhraseQuery.Builder phrase = new PhraseQuery.Builder();
-      words.forEach(word -> phrase.add(term(field, word, budget)));
-      return phrase.build();
-    });
-  }
 
   /** Matches any of these tags. */
   public static Clause tags(FieldDefinition field, List<String> tags) {
@@ -95,7 +65,7 @@ public final class FieldClauses {
         : new TermInSetQuery(field, terms);
   }
 
-  private static Term term(FieldDefinition field, String text, Budget budget) {
+  static Term term(FieldDefinition field, String text, Budget budget) {
     budget.hold(Datum.OVERHEAD_BYTES + 2L * text.length());
     return new Term(Layout.name(field), Layout.term(text));
   }

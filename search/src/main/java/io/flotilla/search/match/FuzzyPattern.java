@@ -31,6 +31,11 @@ public final class FuzzyPattern implements TermPattern {
   }
 
   @Override
+  public String toString() {
+    return "%".repeat(maxEdits) + word;
+  }
+
+  @Override
   public String prefix() {
     return "";
   }

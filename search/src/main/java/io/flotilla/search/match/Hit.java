@@ -12,11 +12,14 @@ import org.jspecify.annotations.Nullable;
 public final class Hit {
   private final DocumentReader document;
   private final @Nullable Scorer scorer;
+  private final Scores scores;
   private final Budget budget;
+  private Scores.@Nullable Segment formula;
   private final IdentityHashMap<VectorTarget, VectorTarget.Distances> distances =
       new IdentityHashMap<>(1);
 
-  Hit(DocumentReader document, @Nullable Scorer scorer, Budget budget) {
+  Hit(DocumentReader document, @Nullable Scorer scorer, Scores scores, Budget budget) {
+    this.scores = scores;
     this.document = document;
     this.scorer = scorer;
     this.budget = budget;
@@ -32,7 +35,7 @@ public final class Hit {
     return document.leaf().docBase + document.doc();
   }
 
-  /** The BM25 score, or 0 if the search computes none. */
+  /** The score, or 0 if the search computes none. */
   public double score() throws IOException {
     if (scorer == null) {
       return 0;
@@ -40,7 +43,10 @@ public final class Hit {
     if (scorer.docID() < document.doc()) {
       scorer.iterator().advance(document.doc());
     }
-    return scorer.score() * document.scoreFactor();
+    if (formula == null) {
+      formula = scores.in(document.leaf().reader());
+    }
+    return formula.of(scorer.score(), document);
   }
 
   /** The distance from a target. It is missing unless the document is within the radius. */

@@ -15,8 +15,12 @@ final class MeteredScorer extends Scorer {
   private final DocIdSetIterator iterator;
 
   MeteredScorer(Scorer scorer, Budget budget) {
+    this(scorer, scorer.twoPhaseIterator(), budget);
+  }
+
+  /** Scores the documents that these phases confirm, or all if there are none. */
+  MeteredScorer(Scorer scorer, @Nullable TwoPhaseIterator phases, Budget budget) {
     this.scorer = scorer;
-    TwoPhaseIterator phases = scorer.twoPhaseIterator();
     if (phases == null) {
       twoPhase = null;
       iterator = metered(scorer.iterator(), 1, budget);

@@ -35,7 +35,7 @@ final class NeighborSearch {
     this.nearest = nearest;
     this.filter = filter;
     this.isFiltered = isFiltered;
-    this.ranking = new Ranking(nearest.count(), false, shard.budget());
+    this.ranking = shard.ranking(nearest.count(), false);
   }
 
   /** Returns the numbers of the nearest documents in ascending order. */

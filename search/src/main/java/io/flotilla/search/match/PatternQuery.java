@@ -8,12 +8,14 @@ import io.flotilla.search.schema.FieldType;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.io.IOException;
 import org.apache.lucene.index.FilteredTermsEnum;
+import org.apache.lucene.index.LeafReader;
 import org.apache.lucene.index.Terms;
 import org.apache.lucene.index.TermsEnum;
 import org.apache.lucene.search.MultiTermQuery;
 import org.apache.lucene.search.QueryVisitor;
 import org.apache.lucene.util.AttributeSource;
 import org.apache.lucene.util.BytesRef;
+import org.apache.lucene.util.IOConsumer;
 import org.apache.lucene.util.automaton.CompiledAutomaton;
 import org.jspecify.annotations.Nullable;
 
@@ -21,7 +23,7 @@ import org.jspecify.annotations.Nullable;
 final class PatternQuery extends MultiTermQuery {
   private final TermPattern pattern;
   private final boolean hasStems;
-  private final Budget budget;
+  final Budget budget;
   private final @Nullable CompiledAutomaton automaton;
 
   PatternQuery(FieldDefinition field, TermPattern pattern, Budget budget) {
@@ -36,6 +38,16 @@ final class PatternQuery extends MultiTermQuery {
   @Override
   protected TermsEnum getTermsEnum(Terms terms, AttributeSource attributes) throws IOException {
     return new MatchingTerms(automaton == null ? terms.iterator() : automaton.getTermsEnum(terms));
+  }
+
+  /** Visits an enumeration at each term of the pattern. */
+  void forEach(LeafReader segment, IOConsumer<TermsEnum> visitor) throws IOException {
+    budget.work(100);
+    Terms terms = segment.terms(getField());
+    for (TermsEnum each = terms == null ? TermsEnum.EMPTY : getTermsEnum(terms);
+        each.next() != null; ) {
+      visitor.accept(each);
+    }
   }
 
   @Override

@@ -16,16 +16,19 @@ public final class Ranking {
   public record Ranked(int number, Datum value, BytesRef key, double score) {}
 
   private final boolean descending;
+  private final Comparator<BytesRef> keyOrder;
   private final TopK<Ranked> first;
 
-  /** Creates an empty ranking. */
-  public Ranking(int limit, boolean descending, Budget budget) {
+  Ranking(int limit, boolean descending, Comparator<BytesRef> keyOrder, Budget budget) {
+    this.keyOrder = keyOrder;
     this.descending = descending;
-    Comparator<Ranked> byValue = (a, b) -> Datum.compare(a.value, b.value, descending);
     this.first =
         new TopK<>(
             limit,
-            byValue.thenComparing(Ranked::key),
+            (a, b) -> {
+              int order = Datum.compare(a.value, b.value, descending);
+              return order != 0 ? order : keyOrder.compare(a.key, b.key);
+            },
             ranked -> ENTRY_BYTES + ranked.value.bytes() + ranked.key.length,
             budget);
   }
@@ -34,14 +37,21 @@ public final class Ranking {
   public void offer(Hit hit, Datum value, double score) throws IOException {
     Ranked last = first.threshold();
     int order = last == null ? -1 : Datum.compare(value, last.value, descending);
-    if (last == null || order < 0 || (order == 0 && hit.document().key().compareTo(last.key) < 0)) {
+    if (last == null
+        || order < 0
+        || (order == 0 && keyOrder.compare(hit.document().key(), last.key) < 0)) {
       first.offer(
           new Ranked(hit.number(), value, BytesRef.deepCopyOf(hit.document().key()), score));
     }
   }
 
+  /** The kept hits in their order. */
+  public List<Ranked> sorted() {
+    return first.sorted();
+  }
+
   /** The kept hits in the order in which documents can be read. */
   public List<Ranked> byNumber() {
-    return first.items().stream().sorted(Comparator.comparingInt(Ranked::number)).toList();
+    return sorted().stream().sorted(Comparator.comparingInt(Ranked::number)).toList();
   }
 }

@@ -11,6 +11,7 @@ import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.io.IOException;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import org.apache.lucene.index.LeafReaderContext;
@@ -35,12 +36,40 @@ import org.jspecify.annotations.Nullable;
  * One request's access to the documents of one shard.
  *
  * @param excluded the slots whose documents are treated as absent
+ * @param keyOrder the order of ties
  */
 public record ShardSearch(
-    IndexDefinition definition, IndexView view, SlotSet excluded, Budget budget) {
+    IndexDefinition definition,
+    IndexView view,
+    SlotSet excluded,
+    Budget budget,
+    Scores scores,
+    Comparator<BytesRef> keyOrder) {
   static {
     // The budget limits the clauses instead.
     IndexSearcher.setMaxClauseCount(Integer.MAX_VALUE);
+  }
+
+  /** Creates an access that has no statistics for scores, and orders ties by their keys' bytes. */
+  public ShardSearch(IndexDefinition definition, IndexView view, SlotSet excluded, Budget budget) {
+    this(definition, view, excluded, budget, Scores.NONE, Comparator.naturalOrder());
+  }
+
+  /** Uses these scores. */
+  public ShardSearch with(Scores other) {
+    return new ShardSearch(definition, view, excluded, budget, other, keyOrder);
+  }
+
+  /** Orders ties by the lengths of their keys first. */
+  public ShardSearch withShortKeysFirst() {
+    Comparator<BytesRef> byLength = Comparator.comparingInt(key -> key.length);
+    return new ShardSearch(
+        definition, view, excluded, budget, scores, byLength.thenComparing(keyOrder));
+  }
+
+  /** Creates an empty ranking. */
+  public Ranking ranking(int limit, boolean descending) {
+    return new Ranking(limit, descending, keyOrder, budget);
   }
 
   /** Visits the selected documents in ascending order, and returns their number. */
@@ -48,10 +77,10 @@ public record ShardSearch(
       throws IOException {
     Query query =
         new BooleanQuery.Builder()
-            .add(selection.clause().toQuery(budget), Occur.MUST)
+            .add(selection.clause().toQuery(this), Occur.MUST)
             .add(new TermQuery(Layout.FAILED), Occur.MUST_NOT)
             .build();
-    Weight weight = view.prepare(query, needsScores);
+    Weight weight = view.prepare(query, needsScores, scores);
     Selection.Nearest nearest = selection.nearest();
     if (nearest == null) {
       return scan(view.leaves(), weight, visitor);
@@ -64,7 +93,7 @@ public record ShardSearch(
 
   /** Visits the keys that could not be indexed, and returns their number. */
   public long forEachFailure(IOConsumer<Hit> visitor) throws IOException {
-    return scan(view.leaves(), view.prepare(new TermQuery(Layout.FAILED), false), visitor);
+    return scan(view.leaves(), view.prepare(new TermQuery(Layout.FAILED), false, scores), visitor);
   }
 
   /** Visits each term of a field that a document has, once per segment. */
@@ -87,11 +116,11 @@ public record ShardSearch(
     visit(numbers, null, visitor);
   }
 
-  private void visit(int[] numbers, @Nullable Weight scores, IOConsumer<Hit> visitor)
+  private void visit(int[] numbers, @Nullable Weight weight, IOConsumer<Hit> visitor)
       throws IOException {
     for (int i = 0; i < numbers.length; ) {
       LeafReaderContext leaf = view.leaves().get(ReaderUtil.subIndex(numbers[i], view.leaves()));
-      Hit hit = hit(leaf, scores == null ? null : scores.scorer(leaf));
+      Hit hit = hit(leaf, weight == null ? null : weight.scorer(leaf));
       while (i < numbers.length && numbers[i] < leaf.docBase + leaf.reader().maxDoc()) {
         hit.document().advance(numbers[i++] - leaf.docBase);
         visitor.accept(hit);
@@ -116,7 +145,7 @@ public record ShardSearch(
   }
 
   private Hit hit(LeafReaderContext leaf, @Nullable Scorer scorer) {
-    return new Hit(new DocumentReader(definition, leaf, budget), scorer, budget);
+    return new Hit(new DocumentReader(definition, leaf, budget), scorer, scores, budget);
   }
 
   /** Moves to the next document that exists for this request. */

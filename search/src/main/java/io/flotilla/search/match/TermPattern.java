@@ -18,7 +18,7 @@ public interface TermPattern {
     return null;
   }
 
-  /** Matches the documents that have one of the terms in this field, with a score of 1. */
+  /** Matches the documents that have one of the terms in a TAG field, with a score of 1. */
   default Clause in(FieldDefinition field) {
     return Clause.leaf(budget -> new PatternQuery(field, this, budget));
   }

@@ -1,9 +1,13 @@
 package io.flotilla.search.query;
 
+import static java.util.Objects.requireNonNullElse;
+
 import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.common.TextCursor;
+import io.flotilla.search.match.Clause;
+import io.flotilla.search.match.Proximity;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
@@ -12,6 +16,8 @@ final class Attributes {
   double weight = 1;
   @Nullable String distanceName;
   @Nullable Integer efRuntime;
+  private @Nullable Long slop;
+  private @Nullable Boolean inOrder;
 
   /** Parses a list of attributes if one follows. */
   Attributes parse(TextCursor in, QueryOptions options) {
@@ -27,6 +33,26 @@ final class Attributes {
     return this;
   }
 
+  /** Applies the weight, and any SLOP or INORDER that replaces the request's. */
+  Clause applyTo(Clause clause, Proximity request) {
+    if (slop == null && inOrder == null) {
+      return clause.weighted(weight);
+    }
+    Proximity proximity =
+        new Proximity(request.slop(), requireNonNullElse(inOrder, request.inOrder()));
+    return clause.within(slop == null ? proximity : proximity.withSlop(slop)).weighted(weight);
+  }
+
+  private static boolean parseBoolean(String attribute, String value) {
+    return switch (value.toLowerCase(Locale.ROOT)) {
+      case "true", "1" -> true;
+      case "false", "0" -> false;
+      default ->
+          throw SearchErrors.badArgument(
+              attribute, "expected true or false, got " + SearchErrors.quoted(value));
+    };
+  }
+
   void set(String name, String value) {
     String attribute = name.toUpperCase(Locale.ROOT);
     switch (attribute) {
@@ -36,7 +62,9 @@ final class Attributes {
           efRuntime = SearchLimit.CANDIDATES.check(ArgumentCursor.parseLong(attribute, value, 1));
       // These tune Redis's algorithms.
       case "EPSILON", "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO" -> {}
-      case "SLOP", "INORDER", "PHONETIC" -> throw SearchErrors.unsupported(attribute);
+      case "SLOP" -> slop = ArgumentCursor.parseLong(attribute, value, -1);
+      case "INORDER" -> inOrder = parseBoolean(attribute, value);
+      case "PHONETIC" -> throw SearchErrors.unsupported(attribute);
       default -> throw SearchErrors.unknown("attribute", name);
     }
   }

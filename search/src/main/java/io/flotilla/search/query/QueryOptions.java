@@ -8,6 +8,9 @@ import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.document.Stemmer;
 import io.flotilla.search.match.Clause;
 import io.flotilla.search.match.FieldClauses;
+import io.flotilla.search.match.Highlighter;
+import io.flotilla.search.match.Proximity;
+import io.flotilla.search.match.Scoring;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.Language;
@@ -41,6 +44,9 @@ public final class QueryOptions {
   private long dialect = 1;
   private long timeoutMillis = DEFAULT_TIMEOUT_MILLIS;
   private long substitutedBytes;
+  private String scorer = "BM25STD";
+  private double tanhFactor = 4;
+  private Proximity proximity = Proximity.ANY;
 
   /** Starts with the defaults of an index. */
   public QueryOptions(IndexDefinition definition, Budget budget) {
@@ -75,27 +81,31 @@ public final class QueryOptions {
       case "FILTER" ->
           restrict(Ranges.numeric(scope(List.of(in.next()), true), in.next(), in.next()));
       case "GEOFILTER" -> restrict(Ranges.circle(scope(List.of(in.next()), true), in));
-      case "SCORER" -> requireSupportedScorer(in.next());
+      case "SCORER" -> scorer = in.next();
+      case "BM25STD_TANH_FACTOR" -> tanhFactor = (double) in.nextLong(1);
+      case "SLOP" -> proximity = proximity.withSlop(in.nextLong(-1));
+      case "INORDER" -> proximity = new Proximity(proximity.slop(), true);
       case "WITHCOUNT", "WITHOUTCOUNT" -> {}
-      case "HIGHLIGHT",
-          "SUMMARIZE",
-          "SLOP",
-          "INORDER",
-          "EXPANDER",
-          "EXPLAINSCORE",
-          "PAYLOAD",
-          "WITHPAYLOADS",
-          "FORMAT" ->
+      case "EXPANDER", "EXPLAINSCORE", "PAYLOAD", "FORMAT" ->
           throw SearchErrors.unsupported(option);
       default -> throw in.unknown();
     }
   }
 
-  /** Throws unless this names the scorer that Lucene uses. */
-  public static void requireSupportedScorer(String scorer) {
-    if (!scorer.equalsIgnoreCase("BM25") && !scorer.equalsIgnoreCase("BM25STD")) {
-      throw SearchErrors.unsupported("SCORER " + SearchErrors.quoted(scorer));
-    }
+  /** The scorer for the matches of a clause. */
+  public Scoring scoring(Clause clause, boolean scoresOnlyText) {
+    return Scoring.of(
+        Scoring.Formula.parse(scorer), tanhFactor, definition, clause, scoresOnlyText);
+  }
+
+  /** The highlighter for the terms of a clause. */
+  public Highlighter highlighter(
+      Clause clause, Highlighter.@Nullable Tags tags, Highlighter.@Nullable Summary summary) {
+    return new Highlighter(clause.terms(), language, stopWords, tags, summary);
+  }
+
+  Proximity proximity() {
+    return proximity;
   }
 
   private void parseParameters(ArgumentCursor in) {

@@ -69,7 +69,7 @@ public final class QueryParser {
     do {
       clauses.add(element.get());
     } while (peek() != TextCursor.END && "|)=".indexOf(peek()) < 0);
-    return Clause.and(clauses);
+    return Clause.and(clauses, options.proximity());
   }
 
   private Clause operand(Scope scope) {
@@ -109,7 +109,7 @@ public final class QueryParser {
     if (attributes.distanceName != null) {
       throw in.error("YIELD_DISTANCE_AS must follow a vector clause");
     }
-    return clause.weighted(attributes.weight);
+    return attributes.applyTo(clause, options.proximity());
   }
 
   private Clause atom(Scope scope) {
@@ -140,7 +140,7 @@ public final class QueryParser {
     do {
       words.add(text.parse(scope));
     } while (joinsWords && (TextParser.startsWord(peek()) || text.isAtNegativeNumber()));
-    return Clause.and(words);
+    return Clause.and(words, options.proximity());
   }
 
   private Clause missing() {

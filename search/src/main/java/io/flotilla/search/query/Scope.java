@@ -25,13 +25,15 @@ record Scope(Collection<FieldDefinition> fields, boolean isNamed, boolean isStri
   /** The union over the fields of this type. It is expanded only within a search's budget. */
   Clause any(FieldType type, Function<FieldDefinition, Clause> clause) {
     check(type);
-    return budget ->
-        Clause.or(
-                fields.stream()
-                    .filter(field -> isSearchable(field, type))
-                    .map(field -> clause.apply(field).weighted(field.weight()))
-                    .toList())
-            .toQuery(budget);
+    return shard ->
+        Clause.or(fields.stream().filter(field -> isSearchable(field, type)).map(clause).toList())
+            .toQuery(shard);
+  }
+
+  /** The fields for a text term, which skips those that it cannot search. */
+  Collection<FieldDefinition> text() {
+    check(FieldType.TEXT);
+    return fields;
   }
 
   /** The only field, which must be a vector. */

@@ -5,12 +5,11 @@ import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.common.Utf8;
 import io.flotilla.search.document.Words;
 import io.flotilla.search.match.Clause;
-import io.flotilla.search.match.FieldClauses;
 import io.flotilla.search.match.FuzzyPattern;
 import io.flotilla.search.match.TermPattern;
+import io.flotilla.search.match.TextTerm;
 import io.flotilla.search.match.WildcardPattern;
 import io.flotilla.search.schema.FieldFlag;
-import io.flotilla.search.schema.FieldType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -70,7 +69,7 @@ record TextParser(TextCursor in, QueryOptions options) {
       return pattern(scope, WildcardPattern.around(anyStart, word, anyEnd));
     }
     String stem = options.stem(word);
-    Clause clause = scope.any(FieldType.TEXT, field -> FieldClauses.word(field, word, stem));
+    Clause clause = TextTerm.word(scope.text(), word, stem);
     return isLiteral && options.stopWords().contains(word) ? Clause.OMITTED : clause;
   }
 
@@ -80,7 +79,7 @@ record TextParser(TextCursor in, QueryOptions options) {
     String digits = word();
     return Clause.or(
         Stream.of(digits, "-" + digits)
-            .map(word -> scope.any(FieldType.TEXT, field -> FieldClauses.word(field, word, null)))
+            .<Clause>map(word -> TextTerm.word(scope.text(), word, null))
             .toList());
   }
 
@@ -99,7 +98,7 @@ record TextParser(TextCursor in, QueryOptions options) {
           words.add(word);
           SearchLimit.PHRASE_WORDS.check(words.size());
         });
-    Clause clause = scope.any(FieldType.TEXT, field -> FieldClauses.phrase(field, words));
+    Clause clause = TextTerm.phrase(scope.text(), words);
     return words.isEmpty() ? Clause.OMITTED : clause;
   }
 
@@ -118,6 +117,6 @@ record TextParser(TextCursor in, QueryOptions options) {
   }
 
   private static Clause pattern(Scope scope, TermPattern pattern) {
-    return scope.any(FieldType.TEXT, pattern::in);
+    return TextTerm.pattern(scope.text(), pattern);
   }
 }

@@ -49,7 +49,11 @@ final class VectorParser {
     attributes.parse(in, options);
     addDistance(
         requireNonNullElse(attributes.distanceName, "__" + field.name() + "_score"), target);
-    int candidates = requireNonNullElse(attributes.efRuntime, field.vector().efRuntime());
+    return nearest(target, count, attributes);
+  }
+
+  static Selection.Nearest nearest(VectorTarget target, int count, Attributes attributes) {
+    int candidates = requireNonNullElse(attributes.efRuntime, target.field().vector().efRuntime());
     return new Selection.Nearest(
         target, count, Math.max(MIN_CANDIDATES, Math.max(count, candidates)));
   }

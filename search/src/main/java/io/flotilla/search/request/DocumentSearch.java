@@ -1,30 +1,32 @@
 package io.flotilla.search.request;
 
 import io.flotilla.search.common.Budget;
-import io.flotilla.search.common.Page;
 import io.flotilla.search.common.Parts;
 import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.common.TopK;
-import io.flotilla.search.document.Layout;
 import io.flotilla.search.expression.Datum;
-import io.flotilla.search.index.IndexView;
 import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Ranking;
+import io.flotilla.search.match.Scoring;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.match.VectorTarget;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldFlag;
 import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Doubles;
-import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
+import java.util.Iterator;
 import java.util.List;
-import java.util.function.IntFunction;
-import java.util.stream.Stream;
+import java.util.Map;
+import java.util.PriorityQueue;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.apache.lucene.util.IOFunction;
 import org.jspecify.annotations.Nullable;
 
@@ -32,24 +34,17 @@ import org.jspecify.annotations.Nullable;
  * FT.SEARCH. Each shard returns its number of matches and its first offset + count documents. For
  * KNN it returns all of its neighbors, because only the nearest of all shards are sorted and paged.
  */
-final class DocumentSearch implements SearchRequest {
-  private record Row(String key, Datum rank, Datum distance, double score, Reply fields) {
-    Reply encode() {
-      return Reply.array(
-          Reply.bulk(key), rank.encode(), distance.encode(), Datum.of(score).encode(), fields);
-    }
+final class DocumentSearch implements RowRequest {
+  /** The packed size of a row without its key and its rank, at most. */
+  private static final int PACKED_BYTES = 32;
 
-    static Row decode(Reply row) {
-      IntFunction<Datum> at = index -> Datum.decode(Parts.at(row, index));
-      return new Row(
-          at.apply(0).text(), at.apply(1), at.apply(2), at.apply(3).number(), Parts.at(row, 4));
-    }
+  // The elements of a shard's result.
+  private static final int TOTAL = 0;
+  private static final int ROWS = 1;
+  private static final int HIGHEST_SCORE = 2;
 
-    /** The heap size without the fields. */
-    long bytes() {
-      return ResultsReply.RESULT_BYTES + rank.bytes() + key.length();
-    }
-  }
+  /** The next row of one shard, and its later ones. */
+  private record Run(SearchRow first, Iterator<SearchRow> rest) {}
 
   private final IndexDefinition definition;
   private final SearchOptions options;
@@ -93,63 +88,160 @@ final class DocumentSearch implements SearchRequest {
   }
 
   @Override
-  public Reply runOnShard(IndexView view, SlotSet excluded, RequestLimits limits)
-      throws IOException {
-    Budget budget = limits.newBudget();
-    ShardSearch shard = new ShardSearch(definition, view, excluded, budget);
-    int limit = nearest == null ? options.page().end() : nearest.count();
-    Ranking ranking = new Ranking(limit, descending, budget);
-    long total =
-        shard.forEach(
-            options.selection(),
-            limit > 0 && (ranksByScore || options.withScores()),
-            hit -> {
-              if (limit > 0) {
-                ranking.offer(hit, rank.apply(hit), options.withScores() ? hit.score() : 0);
-              }
-            });
-    List<Ranking.Ranked> kept = ranking.byNumber();
-    List<Reply> rows = new ArrayList<>();
-    Projection projection = options.projection();
-    shard.revisit(
-        kept.stream().mapToInt(Ranking.Ranked::number).toArray(),
-        hit -> {
-          Ranking.Ranked ranked = kept.get(rows.size());
-          Reply fields = projection == null ? Reply.NIL : projection.read(hit, budget);
-          Row row =
-              new Row(
-                  Layout.text(ranked.key()), ranked.value(), distance(hit), ranked.score(), fields);
-          budget.hold(row.bytes());
-          rows.add(row.encode());
-        });
-    return Reply.array(Reply.integer(total), Reply.array(rows));
+  public IndexDefinition definition() {
+    return definition;
   }
 
   @Override
-  public SearchResult merge(List<Reply> parts, boolean resp3, RequestLimits limits) {
-    Budget budget = limits.newBudget();
-    long total = Parts.sum(parts, 0);
-    Stream<Row> rows =
-        parts.stream().flatMap(part -> Parts.list(Parts.at(part, 1)).stream()).map(Row::decode);
-    if (nearest != null) {
-      total = Math.min(total, nearest.count());
-      rows =
-          first(
-              rows, nearest.count(), (a, b) -> Datum.compare(a.distance, b.distance, false), budget)
-              .stream();
-    }
-    Page page = options.page();
-    List<Row> sorted =
-        first(rows, page.end(), (a, b) -> Datum.compare(a.rank, b.rank, descending), budget);
-    return new SearchResult.Complete(
-        ResultsReply.of(total, page.of(sorted).stream().map(this::print), resp3));
+  public Scoring scoring() {
+    return needsScores() ? options.scoring() : Scoring.NONE;
   }
 
-  private static List<Row> first(
-      Stream<Row> rows, int limit, Comparator<Row> order, Budget budget) {
-    TopK<Row> first = new TopK<>(limit, order.thenComparing(Row::key), Row::bytes, budget);
-    rows.forEach(first::offer);
-    return first.sorted();
+  private boolean needsScores() {
+    return limit() > 0 && (ranksByScore || options.withScores());
+  }
+
+  private int limit() {
+    return nearest == null ? options.page().end() : nearest.count();
+  }
+
+  @Override
+  public Selected select(ShardSearch shard, boolean defers) throws IOException {
+    Ranking ranking = shard.ranking(limit(), descending);
+    double[] highest = {0};
+    long total =
+        shard.forEach(
+            options.selection(),
+            needsScores(),
+            limit() == 0
+                ? hit -> {}
+                : hit -> {
+                  double score = options.withScores() ? hit.score() : 0;
+                  highest[0] = Math.max(highest[0], score);
+                  ranking.offer(hit, rank.apply(hit), score);
+                });
+    Reply rows = defers ? pack(ranking, shard) : withContent(ranking, shard);
+    return new Selected(
+        Reply.array(Reply.integer(total), rows, Datum.of(highest[0]).encode()),
+        defers && options.projection() != null ? numbers(ranking.sorted()) : new int[0]);
+  }
+
+  private Reply pack(Ranking ranking, ShardSearch shard) throws IOException {
+    Map<Integer, Datum> distances = new HashMap<>();
+    if (nearest != null) {
+      shard.revisit(numbers(ranking.byNumber()), hit -> distances.put(hit.number(), distance(hit)));
+    }
+    List<Ranking.Ranked> rows = ranking.sorted();
+    long bytes = 0;
+    for (Ranking.Ranked row : rows) {
+      bytes += PACKED_BYTES + row.key().length + row.value().bytes();
+    }
+    shard.budget().hold(2 * bytes);
+    ByteSink packed = new ByteSink(Math.toIntExact(bytes));
+    for (Ranking.Ranked row : rows) {
+      SearchRow.pack(row, distances.getOrDefault(row.number(), Datum.None.MISSING), packed);
+    }
+    return Reply.bulk(packed.toByteArray());
+  }
+
+  private Reply withContent(Ranking ranking, ShardSearch shard) throws IOException {
+    List<Ranking.Ranked> kept = ranking.byNumber();
+    List<Reply> rows = new ArrayList<>();
+    shard.revisit(
+        numbers(kept),
+        hit -> {
+          Ranking.Ranked row = kept.get(rows.size());
+          shard.budget().hold(ResultsReply.RESULT_BYTES + row.value().bytes() + row.key().length);
+          rows.add(SearchRow.encode(row, distance(hit), content(hit, shard.budget())));
+        });
+    return Reply.array(rows);
+  }
+
+  private static int[] numbers(List<Ranking.Ranked> rows) {
+    return rows.stream().mapToInt(Ranking.Ranked::number).toArray();
+  }
+
+  @Override
+  public Reply content(Hit hit, Budget budget) throws IOException {
+    Projection projection = options.projection();
+    return projection == null ? Reply.NIL : projection.read(hit, budget);
+  }
+
+  @Override
+  public SearchResult merge(
+      List<Reply> parts, boolean defers, boolean resp3, RequestLimits merging) {
+    Budget budget = merging.newBudget();
+    List<Iterator<SearchRow>> runs = new ArrayList<>();
+    for (Reply part : parts) {
+      Reply rows = Parts.at(part, ROWS);
+      runs.add(
+          defers
+              ? SearchRow.unpack(runs.size(), rows)
+              : Parts.list(rows).stream().map(SearchRow::decode).iterator());
+    }
+    Comparator<SearchRow> order = by(SearchRow::rank, descending);
+    if (nearest != null) {
+      runs = List.of(first(runs, nearest.count(), by(SearchRow::distance, false), budget));
+    }
+    if (nearest != null || !defers) {
+      runs = List.of(first(runs, options.page().end(), order, budget));
+    }
+    List<SearchRow> page = page(runs, order, budget);
+    long total = Math.min(Parts.sum(parts, TOTAL), nearest == null ? Long.MAX_VALUE : limit());
+    double highest =
+        parts.stream()
+            .filter(part -> Parts.list(part).size() > HIGHEST_SCORE)
+            .mapToDouble(part -> Datum.decode(Parts.at(part, HIGHEST_SCORE)).number())
+            .max()
+            .orElse(0);
+    boolean needsContent = defers && options.projection() != null;
+    return SearchResult.of(
+        needsContent ? page.stream().map(SearchRow::address).toList() : List.of(),
+        (contents, limits) ->
+            ResultsReply.of(
+                total,
+                IntStream.range(0, page.size())
+                    .mapToObj(i ->
+                        print(
+                            page.get(i),
+                            needsContent ? contents.get(i) : page.get(i).fields(),
+                            highest)),
+                resp3),
+        merging);
+  }
+
+  private static Comparator<SearchRow> by(Function<SearchRow, Datum> value, boolean descending) {
+    return (a, b) -> {
+      int order = Datum.compare(value.apply(a), value.apply(b), descending);
+      return order != 0 ? order : a.key().compareTo(b.key());
+    };
+  }
+
+  private static Iterator<SearchRow> first(
+      List<Iterator<SearchRow>> parts, int limit, Comparator<SearchRow> order, Budget budget) {
+    TopK<SearchRow> first = new TopK<>(limit, order, SearchRow::bytes, budget);
+    parts.forEach(part -> part.forEachRemaining(first::offer));
+    return first.sorted().iterator();
+  }
+
+  /** Merges sorted runs up to the end of the page, and holds only the page's rows. */
+  private List<SearchRow> page(
+      List<Iterator<SearchRow>> runs, Comparator<SearchRow> order, Budget budget) {
+    PriorityQueue<Run> next = new PriorityQueue<>(Comparator.comparing(Run::first, order));
+    runs.stream().filter(Iterator::hasNext).forEach(run -> next.add(new Run(run.next(), run)));
+    List<SearchRow> page = new ArrayList<>();
+    for (int position = 0; position < options.page().end() && !next.isEmpty(); position++) {
+      budget.work(20);
+      Run run = next.remove();
+      if (position >= options.page().offset()) {
+        budget.hold(run.first.bytes());
+        page.add(run.first);
+      }
+      if (run.rest.hasNext()) {
+        next.add(new Run(run.rest.next(), run.rest));
+      }
+    }
+    return page;
   }
 
   /** Redis marks a number as a string if it comes from a whole hash instead of the index. */
@@ -170,14 +262,17 @@ final class DocumentSearch implements SearchRequest {
     return Reply.bulk((isString ? "$" : "#") + Doubles.format(value.number()));
   }
 
-  private MapReply print(Row row) {
-    MapReply result = new MapReply().put("id", row.key);
+  private MapReply print(SearchRow row, Reply fields, double highestScore) {
+    MapReply result = new MapReply().put("id", row.key());
     if (options.withScores()) {
-      result.put("score", new Reply.Double(row.score));
+      result.put("score", new Reply.Double(options.scoring().normalize(row.score(), highestScore)));
+    }
+    if (options.withPayloads()) {
+      result.put("payload", Reply.NIL);
     }
     if (options.withSortKeys()) {
-      result.put("sortkey", sortKey(row.rank));
+      result.put("sortkey", sortKey(row.rank()));
     }
-    return options.projection() == null ? result : result.put(ResultsReply.FIELDS, row.fields);
+    return options.projection() == null ? result : result.put(ResultsReply.FIELDS, fields);
   }
 }

@@ -5,14 +5,18 @@ import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.SearchLimit;
 import io.flotilla.search.document.DocumentReader;
 import io.flotilla.search.expression.FieldsReply;
+import io.flotilla.search.match.Highlighter;
 import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.match.VectorTarget;
+import io.flotilla.search.schema.FieldDefinition;
+import io.flotilla.search.schema.FieldType;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.Property;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.apache.lucene.util.BytesRef;
@@ -23,6 +27,10 @@ final class Projection {
   private final Map<String, VectorTarget> distances = new LinkedHashMap<>();
   private final Map<String, Property> properties = new LinkedHashMap<>();
   private final boolean returnsAll;
+  private final @Nullable Highlighter highlighter;
+
+  /** With a highlighter, the TEXT fields by their hash fields or JSON paths. */
+  private final Map<String, FieldDefinition> textFields = new HashMap<>();
 
   /** Without RETURN, it selects the distances, the SORTBY field and the whole value. */
   Projection(
@@ -30,7 +38,14 @@ final class Projection {
       Selection selection,
       @Nullable String sortBy,
       @Nullable ArgumentCursor returned,
+      @Nullable Highlighter highlighter,
       Budget budget) {
+    this.highlighter = highlighter;
+    if (highlighter != null) {
+      definition.fields().stream()
+          .filter(field -> field.type() == FieldType.TEXT)
+          .forEach(field -> textFields.putIfAbsent(field.path().identifier(), field));
+    }
     returnsAll = returned == null;
     if (returned == null) {
       distances.putAll(selection.distances());
@@ -70,17 +85,23 @@ final class Projection {
               ? BytesRef.deepCopyOf(document.key()).bytes
               : document.content().text(property.path(), budget);
       if (text != null) {
-        fields.add(Ascii.bytes(entry.getKey()), Reply.bulk(text));
+        fields.add(Ascii.bytes(entry.getKey()), print(property.path().identifier(), text, budget));
       }
     }
     if (returnsAll) {
       document.forEachField((name, value) -> {
         String text = Ascii.text(name);
         if (!distances.containsKey(text) && !properties.containsKey(text)) {
-          fields.add(name, Reply.bulk(value));
+          fields.add(name, print(text, value, budget));
         }
       });
     }
     return fields.build();
+  }
+
+  private Reply print(String identifier, byte[] value, Budget budget) {
+    FieldDefinition field = textFields.get(identifier);
+    return Reply.bulk(
+        highlighter == null || field == null ? value : highlighter.apply(field, value, budget));
   }
 }

@@ -1,9 +1,10 @@
 package io.flotilla.search.request;
 
-import io.flotilla.search.aggregate.Pipeline;
+import io.flotilla.search.aggregate.ResultRows;
 import io.flotilla.search.common.ArgumentCursor;
+import io.flotilla.search.common.Page;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.reply.ReplySize;
+import java.util.List;
 
 /** The rows of an aggregation with WITHCURSOR, and the position of the next one. */
 final class RowCursor implements SearchResult.Cursor {
@@ -26,28 +27,35 @@ final class RowCursor implements SearchResult.Cursor {
     }
   }
 
-  private final Pipeline.Result result;
+  private final ResultRows result;
   private final Options options;
   private final long bytes;
   private int position;
 
-  RowCursor(Pipeline.Result result, Options options) {
+  RowCursor(ResultRows result, Options options) {
     this.result = result;
     this.options = options;
-    this.bytes = ReplySize.of(Reply.array(result.rows()));
+    this.bytes = result.bytes();
   }
 
   @Override
-  public Reply read(long count, long cursorId, boolean resp3) {
-    int from = position;
-    position += (int) Math.min(count == 0 ? options.count : count, result.rows().size() - from);
-    Reply rows = ResultsReply.ofRows(result.total(), result.rows().subList(from, position), resp3);
-    return Reply.array(rows, Reply.integer(isExhausted() ? 0 : cursorId));
+  public SearchResult.Deferred read(long count, long cursorId, boolean resp3) {
+    long rows = Math.min(count == 0 ? options.count : count, result.size() - position);
+    Page page = new Page(position, position + (int) rows);
+    return new SearchResult.Deferred(
+        result.documents(page),
+        (contents, limits) -> {
+          List<Reply> printed = result.print(page, contents, limits.newBudget());
+          position = page.end();
+          return Reply.array(
+              ResultsReply.ofRows(result.total(), printed, resp3),
+              Reply.integer(isExhausted() ? 0 : cursorId));
+        });
   }
 
   @Override
   public boolean isExhausted() {
-    return position == result.rows().size();
+    return position == result.size();
   }
 
   @Override

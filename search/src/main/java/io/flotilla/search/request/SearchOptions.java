@@ -3,6 +3,8 @@ package io.flotilla.search.request;
 import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
+import io.flotilla.search.match.Highlighter;
+import io.flotilla.search.match.Scoring;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.query.QueryOptions;
 import io.flotilla.search.query.QueryParser;
@@ -18,11 +20,13 @@ import org.jspecify.annotations.Nullable;
  */
 record SearchOptions(
     Selection selection,
+    Scoring scoring,
     @Nullable String sortBy,
     boolean descending,
     Page page,
     @Nullable Projection projection,
     boolean withScores,
+    boolean withPayloads,
     boolean withSortKeys,
     long timeoutMillis) {
   static SearchOptions parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
@@ -34,7 +38,10 @@ record SearchOptions(
     ArgumentCursor returned = null;
     boolean noContent = false;
     boolean withScores = false;
+    boolean withPayloads = false;
     boolean withSortKeys = false;
+    Highlighter.Tags tags = null;
+    Highlighter.Summary summary = null;
     while (in.hasNext()) {
       String option = in.nextOption();
       switch (option) {
@@ -47,21 +54,33 @@ record SearchOptions(
         case "NOCONTENT" -> noContent = true;
         case "WITHSCORES" -> withScores = true;
         case "WITHSORTKEYS" -> withSortKeys = true;
+        case "WITHPAYLOADS" -> withPayloads = true;
+        case "HIGHLIGHT" -> tags = Highlighter.Tags.parse(in);
+        case "SUMMARIZE" -> summary = Highlighter.Summary.parse(in);
         default -> options.parse(option, in);
       }
     }
     Selection selection = QueryParser.parse(query, options);
+    Highlighter highlighter =
+        tags == null && summary == null
+            ? null
+            : options.highlighter(selection.clause(), tags, summary);
+    if (returned == null && highlighter != null && !highlighter.namedFields().isEmpty()) {
+      returned = ArgumentCursor.of("FIELDS", highlighter.namedFields());
+    }
     Projection projection =
         noContent || (returned != null && !returned.hasNext())
             ? null
-            : new Projection(definition, selection, sortBy, returned, budget);
+            : new Projection(definition, selection, sortBy, returned, highlighter, budget);
     return new SearchOptions(
         selection,
+        options.scoring(selection.clause(), /* scoresOnlyText= */ false),
         sortBy,
         descending,
         page,
         projection,
         withScores,
+        withPayloads,
         withSortKeys,
         options.timeoutMillis());
   }

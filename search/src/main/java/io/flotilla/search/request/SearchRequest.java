@@ -19,7 +19,8 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A parsed FT.SEARCH, FT.AGGREGATE, FT.INFO or FT.TAGVALS. It is immutable and thread-safe.
+ * A parsed FT.SEARCH, FT.AGGREGATE, FT.HYBRID, FT.INFO or FT.TAGVALS. It is immutable and
+ * thread-safe.
  *
  * <p>The client's node and each shard's leader parse the same arguments. All methods report a
  * client's error, a timeout or a lack of memory with a {@code CommandException}.

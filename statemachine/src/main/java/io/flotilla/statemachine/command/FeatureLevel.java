@@ -251,6 +251,9 @@ public final class FeatureLevel {
   /** More search indexes, changes that name the others by ID, longer vectors, and FT.ALTER. */
   public static final int MANY_INDEXES = 6;
 
+  /** From this level on, a search takes several rounds: for statistics, rows and their content. */
+  public static final int SEARCH_ROUNDS = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 
