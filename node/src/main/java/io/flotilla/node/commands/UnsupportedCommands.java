@@ -60,7 +60,6 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "Raft detects failures, not gossip; see 'flotilla status'",
         "cluster|count-failure-reports");
-    register("use FT.SEARCH with a filter and KNN", "ft.hybrid");
     register("SLOWLOG shows slow queries", "ft.explain", "ft.explaincli", "ft.profile");
     register("pass DIALECT and TIMEOUT with each query", "ft.config");
     register(

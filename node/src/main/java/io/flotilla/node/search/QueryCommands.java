@@ -37,6 +37,10 @@ final class QueryCommands {
           spec("FT.AGGREGATE index query [option [option ...]]", "1.1.0")
               .summary("Groups, transforms and sorts the documents that match a query.")
               .complexity("O(N) where N is the number of matches"),
+          spec("FT.HYBRID index SEARCH query VSIM field vector [option [option ...]]", "8.4.0")
+              .level(FeatureLevel.SEARCH_ROUNDS)
+              .summary("Combines the results of a query with the nearest vectors.")
+              .complexity("O(N) where N is the number of matches of both searches"),
           spec("FT.INFO index", "1.0.0")
               .summary("Returns the definition and statistics of an index.")
               .complexity("O(N) where N is the number of shards"),
@@ -77,7 +81,7 @@ final class QueryCommands {
   }
 
   void bind(CommandRegistry.Bindings bindings) {
-    for (String name : List.of("ft.search", "ft.aggregate", "ft.info", "ft.tagvals")) {
+    for (String name : List.of("ft.search", "ft.aggregate", "ft.hybrid", "ft.info", "ft.tagvals")) {
       bindings.run(name, new Runner(this::query));
     }
     bindings.run("ft.cursor", new Runner(this::cursor));

@@ -11,6 +11,8 @@ import io.flotilla.search.expression.Datum;
 import io.flotilla.search.expression.Expression;
 import io.flotilla.search.expression.ExpressionParser;
 import io.flotilla.search.match.Selection;
+import io.flotilla.search.query.HybridQuery;
+import io.flotilla.search.schema.FieldPath;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.Property;
 import java.util.ArrayList;
@@ -21,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Parses the steps of an aggregation. Names are resolved at the end, when the query is known. */
 public final class PipelineParser {
@@ -33,6 +36,7 @@ public final class PipelineParser {
   private final List<Step> steps = new ArrayList<>();
   private Set<String> computed = Set.of();
   private boolean addsScores;
+  private boolean hasLoad;
   private long expressionBytes;
 
   /** Starts an empty pipeline. The function returns the value of a parameter. */
@@ -47,7 +51,10 @@ public final class PipelineParser {
   public boolean parse(String option, ArgumentCursor in) {
     switch (option) {
       case "ADDSCORES" -> addsScores = true;
-      case "LOAD" -> unresolved.add(in.accept("*") ? columns::loadAll : load(in.nextCounted()));
+      case "LOAD" -> {
+        hasLoad = true;
+        unresolved.add(in.accept("*") ? columns::loadAll : load(in.nextCounted()));
+      }
       case "APPLY" -> {
         String text = in.next();
         String name = in.accept("AS") ? in.next() : text;
@@ -94,6 +101,33 @@ public final class PipelineParser {
     SortStep nearest = selection.nearest() == null ? null : byDistance(selection.nearest());
     unresolved.forEach(Runnable::run);
     return new Pipeline(selection, addsScores, columns, steps, nearest);
+  }
+
+  /** Completes the pipeline of FT.HYBRID. Without LOAD, its rows have their keys and scores. */
+  public Fusion build(HybridQuery query) {
+    computed = new HashSet<>(Set.of("__score"));
+    if (!hasLoad) {
+      columns.resolve(FieldPath.KEY);
+    }
+    int firstScore = addScore(query.textScoreName());
+    addScore(query.vectorScoreName());
+    int combined = addScore(query.combinedScoreName());
+    columns.offer("__score", combined);
+    if (!hasLoad && query.combinedScoreName() == null) {
+      columns.resolve("__score");
+    }
+    unresolved.forEach(Runnable::run);
+    if (steps.stream().noneMatch(Step.Limit.class::isInstance)) {
+      steps.add(new Step.Limit(Page.DEFAULT));
+    }
+    return new Fusion(query, columns, firstScore, Pipeline.withSortLimits(steps));
+  }
+
+  private int addScore(@Nullable String name) {
+    if (name != null && !computed.add(name) && !name.equals("__score")) {
+      throw SearchErrors.duplicateProperty(name);
+    }
+    return name == null ? columns.add() : columns.define(name, columns.add());
   }
 
   private SortStep byDistance(Selection.Nearest nearest) {

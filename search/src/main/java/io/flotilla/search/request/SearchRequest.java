@@ -45,6 +45,7 @@ public interface SearchRequest {
       case "FT.SEARCH" ->
           new DocumentSearch(definition, SearchOptions.parse(definition, in, budget));
       case "FT.AGGREGATE" -> Aggregation.parse(definition, in, budget);
+      case "FT.HYBRID" -> HybridSearch.parse(definition, in, budget);
       case "FT.INFO" -> new IndexInfo(definition);
       case "FT.TAGVALS" -> TagValues.parse(definition, in.next());
       default -> throw new IllegalArgumentException("not a search request: " + command);
