@@ -12,9 +12,11 @@ import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.CommandRunner;
+import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.KeyDeletion;
 import io.flotilla.node.session.NodeCommand;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.search.common.SearchErrors;
@@ -23,6 +25,7 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -56,12 +59,12 @@ final class IndexCommands {
                       .since("2.0.0")
                       .summary("Deletes an index, and with DD its documents.")
                       .complexity("O(N) where N is the number of deleted documents")
-                      .flags(WRITE)
+                      .flags(WRITE, CommandFlag.NO_MULTI)
                       .categories(AclCategory.DANGEROUS),
                   spec("FT.DROP index [KEEPDOCS]")
                       .summary("Deletes an index, and without KEEPDOCS its documents.")
                       .complexity("O(N) where N is the number of deleted documents")
-                      .flags(WRITE)
+                      .flags(WRITE, CommandFlag.NO_MULTI)
                       .categories(AclCategory.DANGEROUS),
                   spec("FT._LIST").since("2.0.0").summary("Lists the indexes.").flags(READONLY),
                   spec("FT.ALIASADD alias index")
@@ -110,9 +113,15 @@ final class IndexCommands {
   private record Runner(Function<Call, Reply> work) implements CommandRunner {
     @Override
     public void run(Session session, ClientRequest request) {
+      runInExec(session, request, request);
+    }
+
+    @Override
+    public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
       Permissions permissions = session.context().registry().authenticator().permissions(session);
       Call call = new Call(session, request, permissions, session.client().database());
-      new ClusterWideCommand(target(), argv -> work.apply(call)).run(session, request);
+      new ClusterWideCommand(target(), argv -> work.apply(call))
+          .runInExec(session, request, callback);
     }
 
     @Override

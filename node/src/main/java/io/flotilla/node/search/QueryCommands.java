@@ -9,6 +9,7 @@ import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Ordering;
+import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -99,6 +100,12 @@ final class QueryCommands {
   private record Runner(Function<Call, Reply> work) implements CommandRunner {
     @Override
     public void run(Session session, ClientRequest request) {
+      runInExec(session, request, request);
+    }
+
+    /** The transaction's writes have been committed by now, including those that follow. */
+    @Override
+    public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
       Call call =
           new Call(
               request.entry().command(),
@@ -118,7 +125,7 @@ final class QueryCommands {
               call.argv,
               reply -> {
                 request.addExecutionTime(session.context().nanoTime() - startNanos);
-                request.complete(reply);
+                callback.complete(reply);
               });
     }
 

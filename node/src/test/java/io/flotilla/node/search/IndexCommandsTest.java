@@ -160,9 +160,15 @@ final class IndexCommandsTest {
         "FT.TAGVALS a f",
         "FT.CURSOR READ a 1"
       })
-  void transactionsAndScriptsRejectSearch(String command) {
+  void scriptsRejectSearch(String command) {
     assertThat(client.call("EVAL return(redis.call(unpack(ARGV))) 0 " + command))
         .contains("not allowed from script");
+  }
+
+  /** It would run after the transaction's later writes, and delete their documents. */
+  @ParameterizedTest
+  @ValueSource(strings = {"FT.DROPINDEX a DD", "FT.DROP a"})
+  void transactionCannotDropAnIndex(String command) {
     client.expect("MULTI", "OK");
     assertError(command, "ERR Command not allowed inside a transaction");
   }

@@ -173,6 +173,28 @@ final class SearchClusterTest {
         .toList();
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"plain", "client"})
+  void searchInATransactionSeesAllOfItsWrites(String port) {
+    String name = "multi" + port;
+    try (RespConnection client = connect("n3", port)) {
+      call(client, "MULTI");
+      call(client, "FT.CREATE %s PREFIX 1 %s: SCHEMA t TEXT".formatted(name, name));
+      int writes = port.equals("plain") ? 10 : 0;
+      for (int i = 0; i < writes; i++) {
+        call(client, "HSET %s:%d t boat".formatted(name, i));
+      }
+      call(client, "FT.SEARCH " + name + " boat LIMIT 0 0 TIMEOUT 60000");
+      if (writes > 0) {
+        call(client, "DEL " + name + ":0");
+      }
+      List<? extends Reply> replies = elements(call(client, "EXEC"));
+      assertThat(replies.getFirst()).isEqualTo(Reply.OK);
+      assertThat(replies.get(writes + 1))
+          .isEqualTo(Reply.array(Reply.integer(Math.max(0, writes - 1))));
+    }
+  }
+
   @Test
   void searchesAddNoLogEntries() {
     try (RespConnection writer = connect("n1", "plain");

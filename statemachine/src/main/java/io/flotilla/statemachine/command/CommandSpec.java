@@ -266,7 +266,7 @@ public final class CommandSpec {
     }
     if (categories.contains(AclCategory.SEARCH)) {
       // Indexes are not replicated, so a log entry must not depend on them.
-      all.addAll(List.of(CommandFlag.NO_MULTI, CommandFlag.NOSCRIPT));
+      all.add(CommandFlag.NOSCRIPT);
     }
     return all;
   }
