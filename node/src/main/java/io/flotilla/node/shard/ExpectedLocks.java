@@ -26,8 +26,8 @@ final class ExpectedLocks {
   /** Larger requests would hold the proposer's lock for too long. */
   private static final int MAX_REQUEST_BYTES = 16 << 10;
 
-  /** A transaction's keys, and the batch of its last LOCK. */
-  private record Expected(LockFootprint keys, WriteBatch batch) {}
+  /** A transaction's keys, and the batch of its last LOCK until that has completed. */
+  private record Expected(LockFootprint keys, @Nullable WriteBatch batch) {}
 
   private final Function<BatchItem, LockFootprint> footprints;
   private final Map<TransactionId, Expected> byId = new LinkedHashMap<>();
@@ -59,14 +59,19 @@ final class ExpectedLocks {
    * Called on the shard loop.
    */
   boolean retainHeld(LockChecks locks) {
-    return !byId.isEmpty()
-        && byId.entrySet()
-            .removeIf(each -> each.getValue().batch.completed && !locks.isHolder(each.getKey()));
+    if (byId.isEmpty()) {
+      return false;
+    }
+    // A lock can outlast the memory reservations of its batch by far.
+    byId.replaceAll((id, each) ->
+        each.batch != null && each.batch.completed ? new Expected(each.keys, null) : each);
+    return byId.entrySet()
+        .removeIf(each -> each.getValue().batch == null && !locks.isHolder(each.getKey()));
   }
 
   /** Drops the transactions of a batch that has failed, and returns whether there were any. */
   boolean failed(WriteBatch batch) {
-    return byId.values().removeIf(each -> each.batch.equals(batch));
+    return byId.values().removeIf(each -> batch.equals(each.batch));
   }
 
   void clear() {

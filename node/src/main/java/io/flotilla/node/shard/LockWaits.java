@@ -263,7 +263,8 @@ final class LockWaits {
   }
 
   /**
-   * Ends the waits that a new step lets run in its own entry. They overtake no LOCK.
+   * Ends the waits that a new step lets run in its own entry. They overtake no LOCK. A wait that
+   * misses that entry loses its turn to the next LOCK, so each tries only once.
    *
    * @return their requests, which count toward backpressure again
    */
@@ -278,9 +279,11 @@ final class LockWaits {
       if (wait.lock != null) {
         earlierLocks.addAll(wait.footprint);
       } else if (!wait.requests.isEmpty()
+          && !wait.requests.getFirst().followedUnlock
           && unlocked.overlaps(wait.footprint)
           && !earlierLocks.overlaps(wait.footprint)
           && !expected.blocks(wait.footprint)) {
+        wait.requests.getFirst().followedUnlock = true;
         returning.addAll(take(wait));
         remove(wait.ticket);
       }
@@ -416,7 +419,7 @@ final class LockWaits {
     List<Request> expired =
         removeIf(wait -> {
           Request first = wait.requests.getFirst();
-          changed |= first.withdrawn || wait.lock != null; // A LOCK's review depends on time.
+          changed = true; // A LOCK's review depends on time, and an expected lock may not exist.
           return nowNanos - first.lockDeadlineNanos >= 0 || holdsBackSender(first);
         });
     minNumbers.clear();

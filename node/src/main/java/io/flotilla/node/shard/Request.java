@@ -109,6 +109,9 @@ public abstract class Request {
    */
   long lockTicket;
 
+  /** Whether it has tried to share the entry of an unlock; see {@link LockWaits#takeUnlockedBy}. */
+  boolean followedUnlock;
+
   /** When its wait for locks ends; 0 if it has not waited. */
   long lockDeadlineNanos;
 
@@ -382,6 +385,7 @@ public abstract class Request {
   /** Makes its next wait for locks count as its first. */
   final void resetLockWait() {
     lockTicket = 0;
+    followedUnlock = false;
     lockDeadlineNanos = 0;
   }
 

@@ -415,7 +415,7 @@ final class ShardProposer {
       return null;
     }
     window.proposed(now);
-    lockWaits.proposed(batch);
+    queue.proposed(batch);
     throttle.proposed(batch, batch.equals(exempt), now);
     if (gated) {
       gate.proposed(now);

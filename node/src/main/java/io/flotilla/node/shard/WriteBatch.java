@@ -118,10 +118,14 @@ final class WriteBatch implements Proposal {
     this.createdNanos = nowNanos;
   }
 
-  /** Adds a request to its batcher's slice. A LOCK step stays behind all earlier requests. */
+  /**
+   * Adds a request to its batcher's slice. A LOCK step, and a request that follows an unlock, stay
+   * behind all earlier requests.
+   */
   void add(LoopBatcher batcher, Request request) {
     BatchSlice slice = null;
-    int first = request.step == TransactionStep.Kind.LOCK ? Math.max(0, slices.size() - 1) : 0;
+    boolean staysBehind = request.step == TransactionStep.Kind.LOCK || request.followedUnlock;
+    int first = staysBehind ? Math.max(0, slices.size() - 1) : 0;
     for (int i = slices.size() - 1; i >= first && slice == null; i--) {
       if (slices.get(i).batcher == batcher) {
         slice = slices.get(i);

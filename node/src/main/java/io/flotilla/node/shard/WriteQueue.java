@@ -35,7 +35,7 @@ final class WriteQueue {
   private static final long MAX_DELAY_NANOS = TimeUnit.MILLISECONDS.toNanos(2);
 
   /** See {@link #needsGap}. */
-  private static final long GAP_PERIOD_NANOS = TimeUnit.MILLISECONDS.toNanos(80);
+  private static final int GAP_PERIOD_ENTRIES = 7;
 
   private final ShardProposer proposer;
   private final ProposalSettings settings;
@@ -50,6 +50,8 @@ final class WriteQueue {
 
   /** Whether a LOCK step may be queued or in flight. */
   private boolean expectsLocks;
+
+  private long delayedCommitEntries;
 
   WriteQueue(
       ShardProposer proposer,
@@ -105,7 +107,7 @@ final class WriteQueue {
     if (batch != null
         && (batch.count >= settings.entryCommands()
             || (request.needsLog() && batch.hasUnloggableRead(strand))
-            || (request.step == TransactionStep.Kind.LOCK && needsGap(batch, nowNanos))
+            || (request.step == TransactionStep.Kind.LOCK && needsGap(batch))
             || batch.entryBytes + request.entryBytes() > settings.entryBytes())) {
       closeOpenBatch();
       batch = null;
@@ -125,9 +127,8 @@ final class WriteQueue {
    * Whether a LOCK must leave the batch's keys unlocked for one entry. A follower's read of a hot
    * key would otherwise starve, because it runs between entries and cannot hold back a LOCK.
    */
-  private static boolean needsGap(WriteBatch batch, long nowNanos) {
-    return batch.hasDelayedCommit
-        && Math.floorMod(nowNanos, GAP_PERIOD_NANOS) < GAP_PERIOD_NANOS / 8;
+  private boolean needsGap(WriteBatch batch) {
+    return batch.hasDelayedCommit && (delayedCommitEntries + 1) % GAP_PERIOD_ENTRIES == 0;
   }
 
   /**
@@ -142,6 +143,12 @@ final class WriteQueue {
         putBack(List.of(), Set.of(), nowNanos);
       }
     }
+  }
+
+  /** Called when a batch is submitted to the log. */
+  void proposed(WriteBatch batch) {
+    delayedCommitEntries += batch.hasDelayedCommit ? 1 : 0;
+    lockWaits.proposed(batch);
   }
 
   /** Ends {@link #expectLocks} unless a step is queued. None may be in flight. */

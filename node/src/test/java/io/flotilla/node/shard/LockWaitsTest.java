@@ -341,6 +341,40 @@ final class LockWaitsTest {
     assertThat(settle()).containsExactly("COMMIT: OK", "INCR a: 1", "LOCK a: array");
   }
 
+  /** The write cannot share the entry of an unlock, whose review returns the next LOCK. */
+  @Test
+  void largeWriteIsNotOvertakenByEveryWaitingLock() {
+    TransactionId holder = lock("a");
+    new Client().write("SET a " + "x".repeat(settings.entryBytes()));
+    settle();
+    List<TransactionId> waiting = List.of(nextId(), nextId(), nextId());
+    waiting.forEach(id -> new Client().step("LOCK", lockStep(id, true, "a")));
+    assertThat(settle()).isEmpty();
+
+    commit(holder);
+    List<String> served = new ArrayList<>(settle());
+    commit(waiting.getFirst());
+    served.addAll(settle());
+
+    assertThat(served).containsOnlyOnce("SET a xxxxxxxxxxxxxx: OK");
+  }
+
+  @Test
+  void refusedLockOfAHolderDelaysWritesOnlyUntilTheNextTick() {
+    TransactionId id = lock("a");
+    TransactionId other = lock("b");
+    new Client().step("LOCK b", lockStep(id, false, "b"));
+    assertThat(settle()).containsExactly("LOCK b: CONFLICT");
+    commit(other);
+    settle();
+
+    new Client().forward("INCR b", argv("INCR b"), 0);
+    List<String> served = new ArrayList<>(settle());
+    served.addAll(tick(100 * MILLI));
+
+    assertThat(served).containsExactly("INCR b: 1");
+  }
+
   @Test
   void lockNeverOvertakesWaitingRead() {
     TransactionId id = lock("a");

@@ -148,6 +148,25 @@ final class ReplyAfterDecisionTest {
   }
 
   @Test
+  void shardThatIsOnlyReadCanRequireItsCommitBeforeTheReply() {
+    simulate(
+        3,
+        cluster -> {
+          String queue = cluster.keyOn(0, "queue");
+          SimulatedNode node = cluster.anyNode();
+          run(cluster, node, command("SET", cluster.keyOn(0, "first"), "v"));
+          cluster.send(node, command("BLPOP", queue, queue, "1"));
+          cluster.events.runFor(millis(40));
+
+          run(cluster, node, Program.multi("INCR " + cluster.keyOn(1, "n"), "LLEN " + queue));
+
+          assertThat(hasLocks(cluster)).isFalse();
+          cluster.events.runFor(millis(1500));
+          cluster.history.clear();
+        });
+  }
+
+  @Test
   void commitReachesTheLogWithoutFurtherRequests() {
     simulate(
         3,

@@ -78,8 +78,10 @@ final class CommitProtocol {
         && decide.others().values().stream().mapToLong(each -> each.bytes().length).sum()
             <= MAX_DELAYED_BYTES
         && participants.stream()
-            .filter(each -> decide.others().containsKey(each.shard))
-            .noneMatch(each -> each.needsCommitFirst || each.lockedDatabases != 0);
+            .filter(each -> !each.equals(home) && each.holdsLocks)
+            .noneMatch(each ->
+                each.needsCommitFirst
+                    || (each.lockedDatabases != 0 && decide.others().containsKey(each.shard)));
   }
 
   private TransactionStep.Decide decision(TransactionId id) {
