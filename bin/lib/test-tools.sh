@@ -37,6 +37,17 @@ require_seaweedfs() {
   export PATH="$PATH:$1/bin"
 }
 
+# find_test_data: prints the directory of the outside test data (docs/testing.md#tiers), if there is one next to the checkout.
+find_test_data() {
+  local directory
+  for directory in "${PWD%/*}"/* "${PWD%/*}"/*/*; do
+    if [ -f "$directory/search/replies.jsonl.gz" ] && [ -d "$directory/types" ]; then
+      printf '%s\n' "$directory"
+      return
+    fi
+  done
+}
+
 # porcupine_data DIR: downloads Porcupine's recorded histories into DIR, once, and prints their directory.
 porcupine_data() {
   local repository=https://github.com/anishathalye/porcupine commit=55508eb201b314c218d7e8412c3ea4b9499a5f53

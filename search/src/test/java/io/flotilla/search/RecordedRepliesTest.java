@@ -16,6 +16,7 @@ import io.flotilla.statemachine.modules.json.document.JsonStrings;
 import io.flotilla.statemachine.modules.json.document.MemberCursor;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.testing.TestData;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
@@ -29,18 +30,17 @@ import java.util.Set;
 import java.util.function.BiFunction;
 import java.util.stream.IntStream;
 import java.util.zip.GZIPInputStream;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * Compares replies with those of Redis Stack, which are not part of this repository. {@code
- * -Dsearch.replies=DIRECTORY} names the directory of {@code replies.jsonl.gz}. Each of its lines
- * has {@code setup} commands and {@code cases}, each with a {@code command} and a RESP2 {@code
- * reply}.
+ * Compares replies with those of Redis Stack, from {@code search/replies.jsonl.gz} of the {@link
+ * TestData}. Each of its lines has {@code setup} commands and {@code cases}, each with a {@code
+ * command} and a RESP2 {@code reply}.
  */
-@EnabledIfSystemProperty(named = "search.replies", matches = ".+")
+@EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
 final class RecordedRepliesTest {
   private static final double TOLERANCE = 1e-5;
 
@@ -50,9 +50,7 @@ final class RecordedRepliesTest {
     List<String> differences = new ArrayList<>();
     int cases = 0;
     try (InputStream in =
-            new GZIPInputStream(
-                Files.newInputStream(
-                    Path.of(System.getProperty("search.replies"), "replies.jsonl.gz")));
+            new GZIPInputStream(Files.newInputStream(TestData.path("search/replies.jsonl.gz")));
         SimulatedShards shards = new SimulatedShards(directory, count)) {
       for (String line : Ascii.text(in.readAllBytes()).lines().toList()) {
         JsonNode group = JsonParser.parse(Ascii.bytes(line), JsonBudget.UNLIMITED);

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
+import io.flotilla.testing.TestData;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -20,7 +21,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.regex.Pattern;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import tools.jackson.core.JsonParser;
@@ -30,14 +31,14 @@ import tools.jackson.core.json.JsonFactory;
 
 /**
  * Replays commands that were recorded from Redis 8.8 with its modules, and compares the bytes of
- * the replies in RESP2 and RESP3. {@code -Dtypes.data=DIR} names the directory of the recordings.
+ * the replies in RESP2 and RESP3. The recordings are in {@code types} of the {@link TestData}.
  *
  * <p>Each line of {@code NAME-replies.jsonl} is a scenario on an empty database: an array of
  * objects with {@code command}, {@code resp2} and, if it differs, {@code resp3}. A DUMP reply is
  * equal if restoring it gives the same value. Every other difference needs a line in the resource
  * {@code recorded/NAME-differences.txt}.
  */
-@EnabledIfSystemProperty(named = "types.data", matches = ".+")
+@EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
 final class ModuleRepliesTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
@@ -48,8 +49,7 @@ final class ModuleRepliesTest {
   @ParameterizedTest
   @ValueSource(strings = {"json", "probabilistic"})
   void everyDifferenceIsExplained(String name) throws IOException {
-    List<String> scenarios =
-        Files.readAllLines(Path.of(System.getProperty("types.data"), name + "-replies.jsonl"));
+    List<String> scenarios = Files.readAllLines(TestData.path("types/" + name + "-replies.jsonl"));
     Map<Explanation, Integer> explained = explanations(name);
     List<String> unexplained = new ArrayList<>();
     int equal = 0;

@@ -13,20 +13,20 @@ import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transcripts.BareMachine;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.testing.TestData;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Module values in RDB files. {@code -Dtypes.data=DIR} adds files from Redis and Valkey. */
+/** Module values in RDB files. The {@link TestData} adds files from Redis and Valkey. */
 final class ModuleFormatTest {
   private static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
 
@@ -94,7 +94,7 @@ final class ModuleFormatTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"redis-8.8.rdb", "valkey-json.rdb"})
-  @EnabledIfSystemProperty(named = "types.data", matches = ".+")
+  @EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
   void documentsOfOtherServersAreLoaded(String name) throws IOException {
     assertThat(load(sample(name), FeatureLevel.NEWEST)).containsEntry("json", "ReJSON-RL");
 
@@ -103,7 +103,7 @@ final class ModuleFormatTest {
   }
 
   @Test
-  @EnabledIfSystemProperty(named = "types.data", matches = ".+")
+  @EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
   void probabilisticValuesOfRedisAreLoaded() throws IOException {
     load(sample("redis-8.8.rdb"), FeatureLevel.NEWEST);
 
@@ -117,7 +117,7 @@ final class ModuleFormatTest {
   }
 
   private static byte[] sample(String name) throws IOException {
-    return Files.readAllBytes(Path.of(System.getProperty("types.data"), name));
+    return Files.readAllBytes(TestData.path("types/" + name));
   }
 
   /** A file without a checksum, whose keys k0, k1 and so on have these module values. */

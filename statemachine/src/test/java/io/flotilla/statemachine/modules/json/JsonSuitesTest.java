@@ -3,6 +3,7 @@ package io.flotilla.statemachine.modules.json;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.testing.TestData;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -12,20 +13,20 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import tools.jackson.core.JsonParser;
 import tools.jackson.core.JsonToken;
 import tools.jackson.core.ObjectReadContext;
 import tools.jackson.core.json.JsonFactory;
 
 /**
- * Runs two public test suites, which are not in the repository. {@code -Dtypes.data} names a
- * directory with {@code json-test-suite/y_*.json} from nst/JSONTestSuite, and {@code
- * rfc9535/cts.json} from the JSONPath compliance test suite.
+ * Runs two public test suites from the directory {@code types} of the {@link TestData}: {@code
+ * json-test-suite/y_*.json} from nst/JSONTestSuite, and {@code rfc9535/cts.json} from the JSONPath
+ * compliance test suite.
  */
-@EnabledIfSystemProperty(named = "types.data", matches = ".+")
+@EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
 final class JsonSuitesTest {
-  private final Path directory = Path.of(System.getProperty("types.data"));
+  private final Path directory = TestData.path("types");
   private final JsonShard shard = new JsonShard();
 
   @Test

@@ -1,7 +1,6 @@
 package io.flotilla.statemachine.modules.sketch;
 
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.SipHash;
@@ -10,19 +9,22 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.modules.ModuleTypes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.RdbFile;
+import io.flotilla.testing.TestData;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
 import java.util.TreeMap;
+import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /**
- * Compares values with those that Redis 8.8 built from the same commands. {@code
- * -Dtypes.data=DIRECTORY} names the directory of its RDB file, which is not in the repository.
+ * Compares values with those that Redis 8.8 built from the same commands. Its RDB file is part of
+ * the {@link TestData}.
  */
+@EnabledIfEnvironmentVariable(named = TestData.VARIABLE, matches = ".+")
 final class RedisSketchesTest {
   @ParameterizedTest
   @CsvSource({
@@ -33,13 +35,11 @@ final class RedisSketchesTest {
     "tdigest, TDIGEST.CREATE k; TDIGEST.ADD k 1 2 3"
   })
   void sameCommandsBuildSameValue(String key, String commands) throws IOException {
-    String directory = System.getProperty("types.data", "");
-    assumeTrue(!directory.isEmpty(), "types.data is not set");
     SketchShard shard = new SketchShard();
 
     shard.run(commands);
 
-    assertThat(shard.dump("k")).isEqualTo(payloads(Path.of(directory, "redis-8.8.rdb")).get(key));
+    assertThat(shard.dump("k")).isEqualTo(payloads(TestData.path("types/redis-8.8.rdb")).get(key));
   }
 
   private static Map<String, byte[]> payloads(Path file) throws IOException {
