@@ -2,10 +2,12 @@ package io.flotilla.node.search;
 
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
 import java.util.function.Function;
 import java.util.function.Supplier;
@@ -14,13 +16,13 @@ import java.util.stream.Stream;
 /** Deletes the documents of an index in batches, for {@code FT.DROPINDEX DD}. Not atomic. */
 final class DocumentDeletion {
   /** Keys per search. Every search visits all remaining documents, so pages are large. */
-  private static final int PAGE_KEYS = 10_000;
+  private static final int PAGE_KEYS = 50_000;
 
   /** Above the default, because the index may still be building, and DD has no such option. */
   private static final int SEARCH_TIMEOUT_MILLIS = 60_000;
 
   /** Limits of one DEL, which locks its keys if they span shards. */
-  private static final int BATCH_KEYS = 500;
+  private static final int BATCH_KEYS = 2_500;
 
   private static final int BATCH_BYTES = 256 << 10;
 
@@ -56,6 +58,8 @@ final class DocumentDeletion {
         page.addAll(nextPage(index));
         return false;
       });
+      // A batch on one shard takes one log entry and no locks.
+      page.sort(Comparator.comparingInt(HashSlot::of));
       deleteInBatches(index, page);
     } while (page.size() == pageKeys);
   }

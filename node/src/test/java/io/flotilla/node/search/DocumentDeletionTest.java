@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -61,24 +62,47 @@ final class DocumentDeletionTest {
   }
 
   @Test
+  void batchesAreFewAndMostStayOnOneShard() {
+    IntStream.range(0, 100_000).forEach(i -> documents.add("k" + i));
+    List<Long> shardsByBatch = new ArrayList<>();
+    DocumentDeletion.Deleter delete =
+        (watched, selection) -> {
+          shardsByBatch.add(
+              watched.stream()
+                  .map(key -> HashSlot.of(key) * 3 / HashSlot.COUNT)
+                  .distinct()
+                  .count());
+          return delete(selection.get());
+        };
+
+    new DocumentDeletion(this::search, delete, new MultiStepChange()).run("idx");
+
+    assertThat(documents).isEmpty();
+    assertThat(shardsByBatch).hasSizeLessThan(50);
+    assertThat(shardsByBatch).filteredOn(shards -> shards > 1).hasSizeLessThan(10);
+  }
+
+  @Test
   void keyThatLeavesTheIndexBeforeItsBatchIsKept() {
-    IntStream.range(0, 1000).forEach(i -> documents.add("k" + i));
+    IntStream.range(0, 10_000).forEach(i -> documents.add("k" + i));
     List<String> deleted = new ArrayList<>();
+    List<Integer> batchSizes = new ArrayList<>();
     DocumentDeletion.Deleter delete =
         (watched, selection) -> {
           List<byte[]> keys = selection.get();
-          documents.remove("k999");
+          batchSizes.add(watched.size());
+          documents.clear();
           keys.forEach(key -> deleted.add(Ascii.text(key)));
           return delete(keys);
         };
 
     new DocumentDeletion(this::search, delete, new MultiStepChange()).run("idx");
 
-    assertThat(deleted).hasSize(999).doesNotContain("k999");
+    assertThat(deleted).hasSize(batchSizes.getFirst()).hasSizeLessThan(10_000);
   }
 
   @ParameterizedTest
-  @CsvSource({"10000, 1", "20001, 1", "30, 100000"})
+  @CsvSource({"50000, 1", "100001, 1", "30, 100000"})
   void retryCompletesAnInterruptedDeletion(int keys, int keyBytes) {
     IntStream.range(0, keys).forEach(i -> documents.add(i + "k".repeat(keyBytes)));
     successfulBatches = 0;
@@ -93,10 +117,12 @@ final class DocumentDeletionTest {
 
   @Test
   void keyThatKeepsChangingEndsTheDeletionWithAnError() {
-    documents.addAll(List.of("a", "b", "hot"));
+    documents.addAll(List.of("b", "f", "hot")); // The slot of "hot" is the last.
     DocumentDeletion.Deleter delete =
         (watched, selection) ->
-            Ascii.text(watched.getLast()).equals("hot") ? Reply.NIL_ARRAY : delete(selection.get());
+            watched.stream().map(Ascii::text).anyMatch("hot"::equals)
+                ? Reply.NIL_ARRAY
+                : delete(selection.get());
     assertThatThrownBy(
             () -> new DocumentDeletion(this::search, delete, new MultiStepChange()).run("idx"))
         .hasMessageContainingAll("partially applied", "keeps changing");
