@@ -55,6 +55,7 @@ final class CostlyRequestsTest {
         "%%%qqqqqqqq%%%|".repeat(100) + "q",
         "%%qqqq%%|".repeat(9999) + "q",
         "w'*" + "a?".repeat(5000) + "b*'",
+        "(" + "x ".repeat(100) + "word*)=>{$slop: 0; $inorder: true}",
         "x -\"" + "x ".repeat(20) + '"',
         "@v:[VECTOR_RANGE 0 $v]|".repeat(50) + "q",
         "@n:[1 3998] ".repeat(9998) + "-x");
@@ -86,6 +87,9 @@ final class CostlyRequestsTest {
     assertNeedsTooMuch("FT.AGGREGATE i * GROUPBY 1 @t");
     assertNeedsTooMuch("FT.AGGREGATE i * GROUPBY 0 REDUCE TOLIST 1 @x");
     assertNeedsTooMuch("FT.AGGREGATE i *" + " APPLY format('%s%s',@t,@t) AS t".repeat(100));
+    assertNeedsTooMuch("FT.SEARCH i x HIGHLIGHT TAGS ? ?", "<".repeat(10_000), ">");
+    assertNeedsTooMuch(
+        "FT.HYBRID i SEARCH x VSIM @v $v COMBINE RRF 2 WINDOW 10000 PARAMS 2 v ?", "w".repeat(256));
     assertNeedsTooMuch("FT.TAGVALS i t");
   }
 

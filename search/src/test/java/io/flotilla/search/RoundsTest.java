@@ -74,6 +74,14 @@ final class RoundsTest {
     }
   }
 
+  /** Nodes of the previous version rank no patterns, and their rows would come first or last. */
+  @Test
+  void patternsHaveAConstantScoreAtLevel5() {
+    shards.hasOneRound = true;
+    assertThat(shards.call("FT.SEARCH i boa* WITHSCORES NOCONTENT LIMIT 0 1"))
+        .containsExactly("9", "k0", "1");
+  }
+
   @Test
   void statisticsTakeARoundOnlyWhileTheIndexChanges() {
     String search = "FT.SEARCH i boat WITHSCORES NOCONTENT";

@@ -41,7 +41,8 @@ final class SearchFuzzTest {
     Set<Boolean> wasError = new HashSet<>();
     try (SimulatedShards shards = new SimulatedShards(directory, 1)) {
       for (byte[][] command : commands) {
-        boolean isParsed = Ascii.text(command[0]).matches("FT.(CREATE|SEARCH|AGGREGATE)|HSET");
+        boolean isParsed =
+            Ascii.text(command[0]).matches("FT.(CREATE|SEARCH|AGGREGATE|HYBRID)|HSET");
         shards.flushes = random.nextInt(4) == 0;
         for (int i = 0; isParsed && i < TestScale.of(300); i++) {
           List<String> mutated = mutate(command, words);

@@ -45,6 +45,8 @@ final class SearchCases {
       FT.AGGREGATE i * LOAD 2 @t @g GROUPBY 1 @g =lists
       FT.AGGREGATE i * LOAD 1 @t APPLY =split AS a APPLY =split AS b GROUPBY 2 @a @b
       FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1
+      FT.SEARCH i w* HIGHLIGHT SUMMARIZE FRAGS 1000000 LIMIT 0 1000000
+      FT.HYBRID i SEARCH * VSIM @v $q KNN 2 K 10000 COMBINE RRF 2 WINDOW 10000 LOAD * LIMIT 0 20000 PARAMS 2 q 000@000@
       FT.TAGVALS i g
       FT.DROPINDEX i DD
       """;
@@ -59,6 +61,7 @@ final class SearchCases {
       FT.SEARCH i =ranges NOCONTENT
       FT.SEARCH i =circles NOCONTENT
       FT.SEARCH i =phrases NOCONTENT
+      FT.SEARCH i =intersection SLOP 0 NOCONTENT
       FT.SEARCH i =nested NOCONTENT
       FT.SEARCH i =neighbors PARAMS 2 q 000@000@ LIMIT 0 10000 DIALECT 2
       FT.CREATE other =fields
@@ -80,6 +83,7 @@ final class SearchCases {
     this.scale = scale;
     int terms = scale.arguments();
     define("=prefixes", union(terms, i -> "w" + i % 10 + "*"));
+    define("=intersection", "w* ".repeat(terms));
     define("=infixes", union(terms, i -> "*" + i + "0*"));
     define("=fuzzy", union(terms, i -> "%%%w" + i + "x%%%"));
     define("=negations", union(terms, i -> "(-@g:{g" + i + "})"));

@@ -26,10 +26,10 @@ final class Abandonment implements SessionFeature, BooleanSupplier {
     this.nanoTime = nanoTime;
   }
 
-  /** Records the start of the connection's next search. */
-  Abandonment begin() {
+  /** Records the start of the connection's next search. A transaction continues after a close. */
+  Abandonment begin(boolean isClosed) {
     startNanos = nanoTime.getAsLong();
-    isAbandoned = false;
+    isAbandoned = isClosed;
     return this;
   }
 

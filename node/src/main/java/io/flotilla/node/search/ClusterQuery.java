@@ -10,7 +10,6 @@ import io.flotilla.node.work.Computation;
 import io.flotilla.search.common.DocumentAddress;
 import io.flotilla.search.query.QueryOptions;
 import io.flotilla.search.request.Answers;
-import io.flotilla.search.request.RequestLimits;
 import io.flotilla.search.request.Round;
 import io.flotilla.search.request.RowRequest;
 import io.flotilla.search.request.SearchRequest;
@@ -28,7 +27,6 @@ import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -37,9 +35,6 @@ import org.jspecify.annotations.Nullable;
  * once, and continuous slot moves cannot starve the query.
  */
 final class ClusterQuery {
-  /** Virtual threads are not preempted, so a long merge of few bytes yields this often. */
-  private static final long TIME_SLICE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
-
   private static final int MAX_REQUEST_BYTES = 2 << 20;
 
   /** The longest varint of an argument's length. */
@@ -52,7 +47,6 @@ final class ClusterQuery {
   private final BooleanSupplier isAbandoned;
   private final long startNanos = System.nanoTime();
   private long timeoutMillis = QueryOptions.DEFAULT_TIMEOUT_MILLIS;
-  private long yieldedNanos;
 
   /** Prepares a query on an index that was found in the current metadata or an earlier version. */
   ClusterQuery(NodeSearch search, Index index, byte[][] argv, BooleanSupplier isAbandoned) {
@@ -71,7 +65,7 @@ final class ClusterQuery {
   Reply run(String user, boolean resp3) {
     while (true) {
       try {
-        return search.memory.run(this::deadlineNanos, memory -> attempt(memory, user, resp3));
+        return search.memory.run(this::deadlineNanos, memory -> runOnce(memory, user, resp3));
       } catch (CommandException e) {
         if (!e.reply().equals(OpenViews.LOST) || System.nanoTime() - deadlineNanos() >= 0) {
           throw e;
@@ -84,16 +78,16 @@ final class ClusterQuery {
     return startNanos + TimeUnit.MILLISECONDS.toNanos(timeoutMillis);
   }
 
-  private Reply attempt(Reservation memory, String user, boolean resp3) {
-    requireClient();
+  private Reply runOnce(Reservation memory, String user, boolean resp3) {
     SearchRequest request =
         Computation.call(
             QueryCall.bytes(argv),
             () -> SearchRequest.parse(index.definition(), argv, memory::add));
     timeoutMillis = request.timeoutMillis();
     long requestBytes = memory.bytes();
+    Attempt attempt = new Attempt(memory, deadlineNanos(), isAbandoned);
     ClusterView cluster = search.routes().view();
-    try (OpenViews views = new OpenViews(search.calls, argv)) {
+    try (OpenViews views = new OpenViews(search.calls)) {
       SearchResult result;
       Map<DocumentAddress, Reply> inlined = Map.of();
       if (request instanceof RowRequest rows
@@ -101,75 +95,39 @@ final class ClusterQuery {
         boolean hasOneShard = cluster.shardsWithSlots().size() == 1;
         List<Reply> answers =
             search.statistics.select(
-                rows, index.id(), hasOneShard, round -> ask(round, views, memory));
+                rows, index.id(), hasOneShard, round -> ask(round, views, attempt));
         inlined = Answers.inlined(answers);
         result =
-            compute(memory, limits -> rows.merge(Answers.results(answers), true, resp3, limits));
+            attempt.compute(limits -> rows.merge(Answers.results(answers), true, resp3, limits));
       } else {
-        List<Reply> parts = ask(null, views, memory);
-        result = compute(memory, limits -> request.merge(parts, resp3, limits));
+        List<Reply> parts = ask(null, views, attempt);
+        result = attempt.compute(limits -> request.merge(parts, resp3, limits));
       }
       return switch (result) {
         case SearchResult.Complete complete -> complete.reply();
-        case SearchResult.Deferred deferred -> complete(deferred, inlined, views, memory);
+        case SearchResult.Deferred deferred ->
+            views.complete(deferred, inlined, /* isLast= */ true, attempt, this::isLeader);
         case SearchResult.Cursor rows -> {
-          // From here on, only the cursor's rows are needed.
+          // From here on, only the request and the cursor's rows are needed.
           memory.add(requestBytes + rows.bytes() - memory.bytes());
-          ShardCursor cursor = new ShardCursor(rows, requestBytes, views.transfer(), search.calls);
           yield search.cursors.open(
-              new Cursors.Owner(user, index.id()),
-              cursor,
-              new Cursors.Read(0, resp3, memory, deadlineNanos(), isAbandoned));
+              new Cursors.Owner(user, index.id()), rows, views, resp3, attempt);
         }
       };
     }
   }
 
-  private Reply complete(
-      SearchResult.Deferred result,
-      Map<DocumentAddress, Reply> inlined,
-      OpenViews views,
-      Reservation memory) {
-    List<Reply> contents =
-        Answers.contents(
-            result.documents(),
-            inlined,
-            wanted -> views.fetch(wanted, /* isLast= */ true, newParts(memory), this::isLeader));
-    return compute(memory, limits -> result.completion().apply(contents, limits));
-  }
-
-  private <T> T compute(Reservation memory, Function<RequestLimits, T> work) {
-    yieldedNanos = System.nanoTime();
-    RequestLimits limits = new RequestLimits(this::yieldingNanoTime, deadlineNanos(), memory::add);
-    return Computation.call(
-        memory.bytes(),
-        () -> {
-          requireClient();
-          return work.apply(limits);
-        });
-  }
-
-  private void requireClient() {
-    if (isAbandoned.getAsBoolean()) {
-      throw new CommandException(RequestLimits.TIMEOUT);
-    }
-  }
-
-  private PendingParts newParts(Reservation memory) {
-    return new PendingParts(search.calls, memory, deadlineNanos(), isAbandoned);
-  }
-
   /** Returns parts that cover each slot once. Their views replace those of an earlier round. */
-  private List<Reply> ask(@Nullable Round round, OpenViews views, Reservation memory) {
+  private List<Reply> ask(@Nullable Round round, OpenViews views, Attempt attempt) {
     views.close();
     List<Reply> results = new ArrayList<>();
     SlotSet[] missing = {SlotSet.ALL};
     BooleanSupplier askLeaders =
         () -> {
-          requireClient();
-          PendingParts parts = newParts(memory);
+          attempt.requireClient();
+          PendingParts parts = new PendingParts(search.calls, attempt);
           try {
-            for (Callee callee : callLeaders(round, missing[0], parts)) {
+            for (Callee callee : callLeaders(round, missing[0], parts, attempt)) {
               Part part = parts.await(callee, this::isLeader);
               if (!part.slots().isEmpty()) {
                 if (round != null && Round.holdsView(part.result())) {
@@ -184,8 +142,7 @@ final class ClusterQuery {
           }
           return missing[0].isEmpty();
         };
-    if (!new RetryBudget(Duration.ofNanos(deadlineNanos() - System.nanoTime()))
-        .retryUntil(askLeaders)) {
+    if (!new RetryBudget(Duration.ofNanos(attempt.remainingNanos())).retryUntil(askLeaders)) {
       throw new CommandException(
           "CLUSTERDOWN No leader served hash slot "
               + missing[0].first()
@@ -194,7 +151,8 @@ final class ClusterQuery {
     return results;
   }
 
-  private List<Callee> callLeaders(@Nullable Round round, SlotSet missing, PendingParts parts) {
+  private List<Callee> callLeaders(
+      @Nullable Round round, SlotSet missing, PendingParts parts, Attempt attempt) {
     RouteTable table = search.routes();
     List<Callee> callees = new ArrayList<>();
     for (ClusterView.Shard shard : table.view().shardsWithSlots()) {
@@ -204,7 +162,14 @@ final class ClusterQuery {
         long id = ThreadLocalRandom.current().nextLong(1, Long.MAX_VALUE);
         QueryCall call =
             new QueryCall(
-                shard.group(), index.id(), version, parts.remainingNanos(), slots, argv, id, round);
+                shard.group(),
+                index.id(),
+                version,
+                attempt.remainingNanos(),
+                slots,
+                argv,
+                id,
+                round);
         callees.add(new Callee(shard.group(), leader, id));
         parts.start(callees.getLast(), SearchCalls.Service.QUERY, call.encode());
       }
@@ -216,16 +181,5 @@ final class ClusterQuery {
     RouteTable table = search.routes();
     ClusterView.Shard shard = table.view().shard(callee.group());
     return shard != null && callee.node().equals(table.leader(shard));
-  }
-
-  @SuppressWarnings("ThreadPriorityCheck") // only a yield unmounts a busy virtual thread
-  private long yieldingNanoTime() {
-    requireClient();
-    long nowNanos = System.nanoTime();
-    if (nowNanos - yieldedNanos > TIME_SLICE_NANOS) {
-      Thread.yield();
-      yieldedNanos = System.nanoTime();
-    }
-    return nowNanos;
   }
 }

@@ -5,8 +5,6 @@ import io.flotilla.node.search.ResultMemory.Reservation;
 import io.flotilla.node.work.WorkQueue;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.request.RequestLimits;
-import io.flotilla.search.request.RowRequest;
-import io.flotilla.search.request.SearchRequest;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -22,16 +20,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
  *
  * @param id the ID of that call
  * @param isLast whether the view is released afterward
- * @param documents their ascending numbers
+ * @param documents their ascending numbers; without any, the call only renews the lease
  */
 @SuppressWarnings("ArrayRecordComponent") // never compared
-record ContentCall(long id, long timeoutNanos, boolean isLast, int[] documents, byte[][] argv) {
+record ContentCall(long id, long timeoutNanos, boolean isLast, int[] documents) {
   ByteSink encode() {
     ByteSink sink = new ByteSink(256).u64(id).varint(timeoutNanos).u8(isLast ? 1 : 0);
     sink.varint(documents.length);
     Arrays.stream(documents).forEach(sink::varint);
-    sink.varint(argv.length);
-    Arrays.stream(argv).forEach(sink::block);
     return sink;
   }
 
@@ -41,9 +37,7 @@ record ContentCall(long id, long timeoutNanos, boolean isLast, int[] documents, 
     boolean isLast = source.u8() == 1;
     int[] documents = new int[source.count(1)];
     Arrays.setAll(documents, i -> (int) source.varint());
-    byte[][] argv = new byte[source.count(1)][];
-    Arrays.setAll(argv, i -> source.block());
-    return new ContentCall(id, timeoutNanos, isLast, documents, argv);
+    return new ContentCall(id, timeoutNanos, isLast, documents);
   }
 
   /** Blocks until it has the content. Returns {@link Part#NONE} if the view is lost. */
@@ -81,9 +75,7 @@ record ContentCall(long id, long timeoutNanos, boolean isLast, int[] documents, 
       return Part.NONE;
     }
     try (IndexView view = held.view()) {
-      RowRequest request =
-          (RowRequest) SearchRequest.parse(held.definition(), argv, limits.reserve());
-      return new Part(SlotSet.NONE, request.fetch(view, documents, limits));
+      return new Part(SlotSet.NONE, held.request().fetch(view, documents, limits));
     } catch (IOException | UncheckedIOException | InternalError e) {
       throw SearchCalls.unexpected(e);
     }

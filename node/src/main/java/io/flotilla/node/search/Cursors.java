@@ -13,7 +13,6 @@ import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
-import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
@@ -36,35 +35,13 @@ final class Cursors {
   /** Only the user who opened a cursor can use it, and only by naming its index. */
   record Owner(String user, long indexId) {}
 
-  /**
-   * One read of a cursor.
-   *
-   * @param count the number of rows, or 0 for the default
-   */
-  record Read(
-      long count,
-      boolean resp3,
-      Reservation memory,
-      long deadlineNanos,
-      BooleanSupplier isAbandoned) {}
-
-  /** The rows of a cursor, as in {@link SearchResult.Cursor}. */
-  interface Rows extends AutoCloseable {
-    /** Blocks until it has the next rows. If it throws, it can be repeated. */
-    Reply read(Read read, long cursorId);
-
-    boolean isExhausted();
-
-    long bytes();
-
-    long maxIdleMillis();
-
-    @Override
-    void close();
-  }
-
   private record Open(
-      Owner owner, Rows rows, Reservation memory, ReentrantLock lock, AtomicLong readNanos) {}
+      Owner owner,
+      SearchResult.Cursor rows,
+      OpenViews views,
+      Reservation memory,
+      ReentrantLock lock,
+      AtomicLong readNanos) {}
 
   private final NodeId self;
   private final ResultMemory memory;
@@ -86,42 +63,47 @@ final class Cursors {
     return HexFormat.fromHexDigitsToLong(node.hex(), 0, 4);
   }
 
-  /** Returns the first rows, and keeps or closes the rest. */
-  Reply open(Owner owner, Rows rows, Read read) {
+  /** Returns the first rows. If more remain, it takes over the views and the attempt's memory. */
+  Reply open(
+      Owner owner, SearchResult.Cursor rows, OpenViews views, boolean resp3, Attempt attempt) {
     long id = tag(self) << RANDOM_BITS | ThreadLocalRandom.current().nextLong(1, 1L << RANDOM_BITS);
-    boolean isKept = false;
-    try {
-      Reply first = rows.read(read, id);
-      if (!rows.isExhausted()) {
-        read.memory.add(-Math.min(rows.bytes(), read.memory.bytes()));
-        keep(id, owner, rows);
-        isKept = true;
-      }
-      return first;
-    } finally {
-      if (!isKept) {
-        rows.close();
-      }
+    long bytes = attempt.memory().bytes();
+    Reply first = complete(rows.read(0, id, resp3), views, attempt);
+    if (!rows.isExhausted()) {
+      attempt.memory().add(-bytes);
+      keep(id, owner, rows, views, bytes);
     }
+    return first;
   }
 
-  private synchronized void keep(long id, Owner owner, Rows rows) {
+  /** A view needs no leadership, so a cursor waits for its node even after an election. */
+  private static Reply complete(SearchResult.Deferred rows, OpenViews views, Attempt attempt) {
+    return views.complete(rows, Map.of(), /* isLast= */ false, attempt, holder -> true);
+  }
+
+  private synchronized void keep(
+      long id, Owner owner, SearchResult.Cursor rows, OpenViews views, long bytes) {
     expire();
     if (byId.size() >= MAX_CURSORS || byId.containsKey(id)) {
       throw new CommandException(
           "Too many cursors allocated: the limit is " + MAX_CURSORS + " per node");
     }
     // Abandoned cursors must leave memory for searches.
-    long keptBytes = byId.values().stream().mapToLong(each -> each.rows.bytes()).sum();
-    if (keptBytes + rows.bytes() > memory.limitBytes() * 3 / 4) {
+    long keptBytes = byId.values().stream().mapToLong(each -> each.memory.bytes()).sum();
+    if (keptBytes + bytes > memory.limitBytes() * 3 / 4) {
       throw new CommandException(ResultMemory.EXCEEDED);
     }
     Reservation reservation = memory.new Reservation();
-    reservation.add(rows.bytes());
+    reservation.add(bytes);
     byId.put(
         id,
         new Open(
-            owner, rows, reservation, new ReentrantLock(), new AtomicLong(nanoTime.getAsLong())));
+            owner,
+            rows,
+            views.transfer(),
+            reservation,
+            new ReentrantLock(),
+            new AtomicLong(nanoTime.getAsLong())));
   }
 
   /**
@@ -148,8 +130,10 @@ final class Cursors {
           memory.run(
               () -> deadlineNanos,
               reservation ->
-                  cursor.rows.read(
-                      new Read(count, resp3, reservation, deadlineNanos, () -> false), id));
+                  complete(
+                      cursor.rows.read(count, id, resp3),
+                      cursor.views,
+                      new Attempt(reservation, deadlineNanos, () -> false)));
       cursor.readNanos.set(nanoTime.getAsLong());
       isKept = !cursor.rows.isExhausted();
       return reply;
@@ -182,7 +166,7 @@ final class Cursors {
     Open cursor = byId.remove(id);
     if (cursor != null) {
       cursor.memory.close();
-      cursor.rows.close();
+      cursor.views.close();
     }
   }
 }

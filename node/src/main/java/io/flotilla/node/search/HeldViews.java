@@ -3,7 +3,6 @@ package io.flotilla.node.search;
 import io.flotilla.node.search.ResultMemory.Reservation;
 import io.flotilla.search.index.IndexView;
 import io.flotilla.search.request.RowRequest;
-import io.flotilla.search.schema.IndexDefinition;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -29,7 +28,7 @@ final class HeldViews {
   private static final long LEAF_BYTES = 32 << 10;
 
   /** A view with a reference of its own, which the receiver must close. */
-  record Borrowed(IndexDefinition definition, IndexView view) {}
+  record Borrowed(RowRequest request, IndexView view) {}
 
   private record Held(Borrowed index, Reservation memory, long leaseNanos, long usedNanos) {}
 
@@ -43,34 +42,28 @@ final class HeldViews {
   }
 
   /** Keeps a view until it is released, or unused for longer than its request may take. */
-  synchronized void hold(long callId, RowRequest request, IndexView view) {
+  synchronized void hold(long callId, RowRequest request, long requestBytes, IndexView view) {
     Reservation reservation = memory.new Reservation();
-    reservation.add(VIEW_BYTES + (request.hasCursor() ? LEAF_BYTES * view.leaves().size() : 0));
+    reservation.add(
+        requestBytes + VIEW_BYTES + (request.hasCursor() ? LEAF_BYTES * view.leaves().size() : 0));
     long leaseMillis =
         request.timeoutMillis() + (request.hasCursor() ? CURSOR_LEASE.toMillis() : 0);
     byCall.put(
         callId,
         new Held(
-            new Borrowed(request.definition(), view.retain()),
+            new Borrowed(request, view.retain()),
             reservation,
             TimeUnit.MILLISECONDS.toNanos(leaseMillis),
             nanoTime.getAsLong()));
   }
 
-  /** Starts a view's lease again, if there is one. */
-  synchronized void renew(long callId) {
-    byCall.computeIfPresent(
-        callId,
-        (id, held) -> new Held(held.index, held.memory, held.leaseNanos, nanoTime.getAsLong()));
-  }
-
   /** Renews the lease of a view and returns it, or null if there is none. */
   synchronized @Nullable Borrowed borrow(long callId) {
-    renew(callId);
     Held held = byCall.get(callId);
     if (held == null) {
       return null;
     }
+    byCall.put(callId, new Held(held.index, held.memory, held.leaseNanos, nanoTime.getAsLong()));
     held.index.view.retain();
     return held.index;
   }

@@ -1,29 +1,29 @@
 package io.flotilla.node.search;
 
-import static java.util.Objects.requireNonNull;
-
 import io.flotilla.node.search.PendingParts.Callee;
+import io.flotilla.search.common.DocumentAddress;
+import io.flotilla.search.request.Answers;
+import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 
-/** The client's node's side of the {@link HeldViews} of one query. Not thread-safe. */
+/** The {@link HeldViews} of one query, as the client's node knows them. Not thread-safe. */
 final class OpenViews implements AutoCloseable {
   /** The error if a shard's node has lost its view. */
   static final Reply.Error LOST = Reply.error("TRYAGAIN A shard's node failed during the search");
 
   private final SearchCalls calls;
-  private final byte[][] argv;
 
   /** By the positions of their parts. */
   private final Map<Integer, Callee> holders = new TreeMap<>();
 
-  OpenViews(SearchCalls calls, byte[][] argv) {
+  OpenViews(SearchCalls calls) {
     this.calls = calls;
-    this.argv = argv;
   }
 
   void add(int part, Callee holder) {
@@ -32,35 +32,45 @@ final class OpenViews implements AutoCloseable {
 
   /** Moves the views to a new owner. */
   OpenViews transfer() {
-    OpenViews next = new OpenViews(calls, argv);
+    OpenViews next = new OpenViews(calls);
     next.holders.putAll(holders);
     holders.clear();
     return next;
   }
 
   /**
-   * Returns the content of these documents of each part, or throws {@link #LOST}.
+   * Blocks until it has fetched a result's content, and returns its reply. Throws {@link #LOST}.
    *
-   * @param isLast whether to release the views that it reads, instead of renewing all
+   * @param isLast whether to release the views that it reads, instead of renewing all leases
    */
-  Map<Integer, Reply> fetch(
+  Reply complete(
+      SearchResult.Deferred result,
+      Map<DocumentAddress, Reply> inlined,
+      boolean isLast,
+      Attempt attempt,
+      Predicate<Callee> isWorthWaiting) {
+    List<Reply> contents =
+        Answers.contents(
+            result.documents(), inlined, wanted -> fetch(wanted, isLast, attempt, isWorthWaiting));
+    return attempt.compute(limits -> result.completion().apply(contents, limits));
+  }
+
+  private Map<Integer, Reply> fetch(
       Map<Integer, int[]> wanted,
       boolean isLast,
-      PendingParts parts,
+      Attempt attempt,
       Predicate<Callee> isWorthWaiting) {
-    holders.forEach((part, holder) -> {
+    Map<Integer, Callee> asked = new TreeMap<>(holders);
+    asked.keySet().removeIf(part -> isLast && !wanted.containsKey(part));
+    PendingParts parts = new PendingParts(calls, attempt);
+    asked.forEach((part, holder) -> {
       int[] documents = wanted.getOrDefault(part, new int[0]);
-      ContentCall call =
-          new ContentCall(holder.id(), parts.remainingNanos(), isLast, documents, argv);
-      if (documents.length > 0) {
-        parts.start(holder, SearchCalls.Service.CONTENT, call.encode());
-      } else if (!isLast) {
-        calls.renew(holder.node(), holder.id());
-      }
+      ContentCall call = new ContentCall(holder.id(), attempt.remainingNanos(), isLast, documents);
+      parts.start(holder, SearchCalls.Service.CONTENT, call.encode());
     });
     Map<Integer, Reply> contents = new HashMap<>();
-    for (int part : wanted.keySet()) {
-      Reply content = parts.await(requireNonNull(holders.get(part)), isWorthWaiting).result();
+    asked.forEach((part, holder) -> {
+      Reply content = parts.await(holder, isWorthWaiting).result();
       if (content.equals(Reply.NIL)) {
         throw new CommandException(LOST);
       }
@@ -68,7 +78,7 @@ final class OpenViews implements AutoCloseable {
       if (isLast) {
         holders.remove(part);
       }
-    }
+    });
     return contents;
   }
 

@@ -16,7 +16,6 @@ import java.util.Map;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
 import java.util.function.Predicate;
 
 /** Concurrent calls of one query to its shards. Not thread-safe. */
@@ -31,26 +30,18 @@ final class PendingParts {
   record Callee(GroupId group, NodeId node, long id) {}
 
   private final SearchCalls calls;
-  private final Reservation memory;
-  private final long deadlineNanos;
-  private final BooleanSupplier isAbandoned;
+  private final Attempt attempt;
   private final Map<Callee, Future<Part>> pending = new LinkedHashMap<>();
 
-  PendingParts(
-      SearchCalls calls, Reservation memory, long deadlineNanos, BooleanSupplier isAbandoned) {
+  PendingParts(SearchCalls calls, Attempt attempt) {
     this.calls = calls;
-    this.memory = memory;
-    this.deadlineNanos = deadlineNanos;
-    this.isAbandoned = isAbandoned;
-  }
-
-  long remainingNanos() {
-    return Math.max(0, deadlineNanos - System.nanoTime());
+    this.attempt = attempt;
   }
 
   void start(Callee callee, SearchCalls.Service service, ByteSink body) {
+    Reservation memory = attempt.memory();
     memory.add(2L * body.size());
-    Duration timeout = Duration.ofNanos(remainingNanos() + GRACE_NANOS);
+    Duration timeout = Duration.ofNanos(attempt.remainingNanos() + GRACE_NANOS);
     FutureTask<Part> part =
         new FutureTask<>(() -> {
           Reply reply = calls.call(callee.node, service, body, timeout, memory);
@@ -72,7 +63,8 @@ final class PendingParts {
         pending.remove(callee);
         return part;
       }
-      if (isAbandoned.getAsBoolean() || System.nanoTime() - deadlineNanos >= GRACE_NANOS) {
+      attempt.requireClient();
+      if (System.nanoTime() - attempt.deadlineNanos() >= GRACE_NANOS) {
         throw new CommandException(RequestLimits.TIMEOUT);
       }
     } while (isWorthWaiting.test(callee));

@@ -117,7 +117,7 @@ final class QueryCommands {
                   .feature(
                       Abandonment.class,
                       unused -> new Abandonment(session.context()::nanoTime, session::isDraining))
-                  .begin());
+                  .begin(session.isClosed()));
       long startNanos = session.context().nanoTime();
       new ClusterWideCommand(target(), argv -> work.apply(call))
           .start(

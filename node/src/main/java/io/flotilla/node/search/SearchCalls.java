@@ -41,7 +41,6 @@ import org.slf4j.LoggerFactory;
  *   CALL  := service:u8 body     → transfer:u64 length:u32 heapBytes:u64 chunk
  *   FETCH := transfer:u64        → chunk
  *   CANCEL := call:u64           → nothing; earlier versions reject it
- *   RENEW := call:u64            → nothing; from level 6 on
  * </pre>
  *
  * <p>The chunks form a reply in the format of {@link ReplyCodec}. Thread-safe.
@@ -51,7 +50,6 @@ final class SearchCalls {
   private static final PeerCalls.Subject CALL = new PeerCalls.Subject(60, "SEARCH_CALL");
   private static final PeerCalls.Subject FETCH = new PeerCalls.Subject(61, "SEARCH_FETCH");
   private static final PeerCalls.Subject CANCEL = new PeerCalls.Subject(62, "SEARCH_CANCEL");
-  private static final PeerCalls.Subject RENEW = new PeerCalls.Subject(63, "SEARCH_RENEW");
 
   private static final int FIRST_CHUNK_BYTES = 32 << 10;
   private static final int CHUNK_BYTES = 256 << 10;
@@ -109,12 +107,6 @@ final class SearchCalls {
           cancel(self, body.getLong());
           return CompletableFuture.completedFuture(new byte[0]);
         });
-    incoming.register(
-        RENEW,
-        (from, body) -> {
-          renew(self, body.getLong());
-          return CompletableFuture.completedFuture(new byte[0]);
-        });
     peers = outgoing;
   }
 
@@ -135,30 +127,15 @@ final class SearchCalls {
    * deadlines.
    */
   void cancel(NodeId node, long id) {
+    PeerCalls connected = peers;
     if (node.equals(self)) {
       cancellations.getOrDefault(id, () -> {}).run();
       // Closing a view's last reference closes files, which a peer's event loop must not do.
       if (views.has(id)) {
         Thread.startVirtualThread(() -> views.release(id));
       }
-    } else {
-      notify(node, CANCEL, id);
-    }
-  }
-
-  /** Asks a node to keep the view of a call for longer. */
-  void renew(NodeId node, long id) {
-    if (node.equals(self)) {
-      views.renew(id);
-    } else {
-      notify(node, RENEW, id);
-    }
-  }
-
-  private void notify(NodeId node, PeerCalls.Subject subject, long id) {
-    PeerCalls connected = peers;
-    if (connected != null) {
-      var unused = connected.call(node, subject, Long.BYTES, out -> out.putLong(id), FETCH_TIMEOUT);
+    } else if (connected != null) {
+      var unused = connected.call(node, CANCEL, Long.BYTES, out -> out.putLong(id), FETCH_TIMEOUT);
     }
   }
 

@@ -24,6 +24,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /** One shard's part of a query, on its leader: a read index, then a view, then Lucene. */
@@ -41,6 +42,7 @@ final class ShardQuery {
   private final CompletableFuture<Part> part = new CompletableFuture<>();
 
   private volatile @Nullable Future<Part> queued;
+  private final AtomicLong requestBytes = new AtomicLong();
 
   ShardQuery(QueryCall call, Reservation memory, HeldViews views) {
     this.views = views;
@@ -62,7 +64,7 @@ final class ShardQuery {
     SearchRequest request =
         Computation.call(
             QueryCall.bytes(call.argv()),
-            () -> SearchRequest.parse(index.definition(), call.argv(), memory::add));
+            () -> SearchRequest.parse(index.definition(), call.argv(), this::reserveRequest));
     ReplicaIndex local = indexes.indexOf(call.group(), index.id());
     if (local == null) {
       return Part.NONE;
@@ -96,6 +98,11 @@ final class ShardQuery {
         var unusedDrop = searchers.drop(task);
       }
     }
+  }
+
+  private void reserveRequest(long bytes) {
+    memory.add(bytes);
+    requestBytes.addAndGet(bytes);
   }
 
   /** Ends the query at its next check of the time. Does not block. */
@@ -167,7 +174,7 @@ final class ShardQuery {
     }
     Reply answer = round.answer(rows, view.index(), view.excluded(), limits);
     if (Round.holdsView(answer)) {
-      views.hold(call.id(), rows, view.index());
+      views.hold(call.id(), rows, requestBytes.get(), view.index());
       if (part.isDone()) {
         views.release(call.id());
       }

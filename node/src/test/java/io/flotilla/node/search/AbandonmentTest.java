@@ -8,7 +8,7 @@ import org.junit.jupiter.api.Test;
 final class AbandonmentTest {
   private long nowNanos;
   private boolean isDraining;
-  private final Abandonment search = new Abandonment(() -> nowNanos, () -> isDraining).begin();
+  private final Abandonment search = new Abandonment(() -> nowNanos, () -> isDraining).begin(false);
 
   @Test
   void stoppingNodeLetsTheSearchFinish() {
@@ -26,10 +26,15 @@ final class AbandonmentTest {
   }
 
   @Test
+  void closedConnectionAbandonsTheLaterSearchesOfItsTransaction() {
+    assertThat(search.begin(/* isClosed= */ true).getAsBoolean()).isTrue();
+  }
+
+  @Test
   void inputThatEndsLaterAbandonsOnlyTheRunningSearch() {
     nowNanos += Abandonment.MIN_WAIT.toNanos();
     search.inputEnded();
     assertThat(search.getAsBoolean()).isTrue();
-    assertThat(search.begin().getAsBoolean()).isFalse();
+    assertThat(search.begin(false).getAsBoolean()).isFalse();
   }
 }

@@ -6,9 +6,11 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.IntStream;
@@ -23,13 +25,12 @@ final class CursorsTest {
 
   private long nanos;
   private boolean isLost;
-  private int closed;
   private final MemoryPool pool = new MemoryPool(16 * MIB);
   private final ResultMemory memory = new ResultMemory(pool);
   private final Cursors cursors = new Cursors(NODE, memory, () -> nanos);
 
   /** An endless result that replies with its ID. */
-  private final class Rows implements Cursors.Rows {
+  private final class Rows implements SearchResult.Cursor {
     private final long bytes;
 
     Rows(long bytes) {
@@ -37,11 +38,11 @@ final class CursorsTest {
     }
 
     @Override
-    public Reply read(Cursors.Read read, long cursorId) {
+    public SearchResult.Deferred read(long count, long cursorId, boolean resp3) {
       if (isLost) {
         throw new CommandException(OpenViews.LOST);
       }
-      return Reply.integer(cursorId);
+      return new SearchResult.Deferred(List.of(), (contents, limits) -> Reply.integer(cursorId));
     }
 
     @Override
@@ -58,17 +59,15 @@ final class CursorsTest {
     public long maxIdleMillis() {
       return 1000;
     }
-
-    @Override
-    public void close() {
-      closed++;
-    }
   }
 
   private long open(long bytes) {
     try (Reservation search = memory.new Reservation()) {
-      Cursors.Read first = new Cursors.Read(0, false, search, 0, () -> false);
-      return ((Reply.Int) cursors.open(OWNER, new Rows(bytes), first)).value();
+      search.add(bytes);
+      OpenViews none =
+          new OpenViews(new SearchCalls(NODE, memory, new HeldViews(memory, () -> nanos)));
+      Attempt attempt = new Attempt(search, 0, () -> false);
+      return ((Reply.Int) cursors.open(OWNER, new Rows(bytes), none, false, attempt)).value();
     }
   }
 
@@ -77,7 +76,7 @@ final class CursorsTest {
     long id = open(1);
     isLost = true;
     assertThatThrownBy(() -> cursors.read(OWNER, id, 0, false)).hasMessage(Cursors.LOST);
-    assertThat(closed).isOne();
+    assertThat(pool.reservedBytes()).isZero();
     assertThat(cursors.read(OWNER, id, 0, false)).isEqualTo(Reply.NIL);
   }
 

@@ -166,6 +166,26 @@ final class SearchClusterTest {
     await().until(this::searchBytes, bytes -> bytes.stream().allMatch(each -> each == 0));
   }
 
+  @Test
+  void hybridSearchRanksTheDocumentsOfAllShards() {
+    try (RespConnection client = connect("n1", "plain")) {
+      call(
+          client,
+          "FT.CREATE hybrid PREFIX 1 hybrid: SCHEMA t TEXT v VECTOR FLAT 6 TYPE INT8 DIM 1 DISTANCE_METRIC L2");
+      for (char vector = 'a'; vector <= 'z'; vector++) {
+        call(
+            client,
+            "HSET hybrid:%c v %c t %s".formatted(vector, vector, vector == 'c' ? "boat" : "car"));
+      }
+      Reply reply =
+          call(
+              client,
+              "FT.HYBRID hybrid SEARCH boat VSIM @v $q LOAD 1 @v LIMIT 0 3 PARAMS 2 q a TIMEOUT 60000");
+      assertThat(Notation.inline(elements(reply).get(3)))
+          .isEqualTo("[[\"v\", \"c\"], [\"v\", \"a\"], [\"v\", \"b\"]]");
+    }
+  }
+
   private List<Long> searchBytes() {
     return nodes.names().stream()
         .map(node -> requireNonNull(nodes.node(node).member()).shards().heap().pool())

@@ -28,19 +28,20 @@ public final class Scores extends TextNorm {
 
   private final Scoring scoring;
   private final Scoring.Formula formula;
-  private final double bm25Scale;
+  private final boolean isLevel5;
   private final IdentityHashMap<TextTerm, Double> rarities = new IdentityHashMap<>();
   private final Map<String, Double> meanWords = new HashMap<>();
 
   /**
    * Prepares the scores.
    *
-   * @param isScaled whether BM25 has Redis's factor k1 + 1, which nodes of level 5 omit
+   * @param isLevel5 whether to score like the nodes of that level, which rank no patterns and omit
+   *     BM25's factor k1 + 1
    */
-  public Scores(Scoring scoring, long[] statistics, boolean isScaled) {
+  public Scores(Scoring scoring, long[] statistics, boolean isLevel5) {
     this.scoring = scoring;
     this.formula = scoring.formula();
-    this.bm25Scale = isScaled ? K1 + 1 : 1;
+    this.isLevel5 = isLevel5;
     for (int i = 0; statistics.length > 0 && i < scoring.fields().size(); i++) {
       meanWords.put(
           Layout.name(scoring.fields().get(i)),
@@ -67,6 +68,10 @@ public final class Scores extends TextNorm {
     return formula == Scoring.Formula.DISMAX;
   }
 
+  boolean ranksPatterns() {
+    return !isLevel5;
+  }
+
   boolean scoresOnlyText() {
     return scoring.scoresOnlyText();
   }
@@ -74,7 +79,7 @@ public final class Scores extends TextNorm {
   @Override
   public SimScorer scorer(float boost, CollectionStatistics field, TermStatistics... terms) {
     double perWord = K1 * B / meanWords.getOrDefault(field.field(), 1.0);
-    double weight = boost * bm25Scale;
+    double weight = isLevel5 ? boost : boost * (K1 + 1);
     boolean saturates = formula.isBm25();
     return new SimScorer() {
       @Override

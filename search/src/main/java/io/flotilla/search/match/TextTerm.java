@@ -115,6 +115,10 @@ public final class TextTerm implements Clause {
 
   @Override
   public Query toQuery(ShardSearch shard) {
+    if (pattern != null && !shard.scores().ranksPatterns()) {
+      return inEachField(
+          scope, 1, shard, field -> new PatternQuery(field, pattern, shard.budget()));
+    }
     return inEachField(scope, shard.scores().rarity(this), shard, field -> query(field, shard));
   }
 

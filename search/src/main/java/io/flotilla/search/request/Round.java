@@ -56,7 +56,7 @@ public record Round(boolean counts, boolean selects, long[] statistics) {
     }
     Scores scores =
         new Scores(
-            request.scoring(), statistics.length > 0 ? statistics : own, /* isScaled= */ true);
+            request.scoring(), statistics.length > 0 ? statistics : own, /* isLevel5= */ false);
     ShardSearch shard = new ShardSearch(request.definition(), view, excluded, budget).with(scores);
     RowRequest.Selected selected = request.select(shard, /* defers= */ true);
     int[] documents = selected.documents();

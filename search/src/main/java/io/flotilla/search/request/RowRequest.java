@@ -58,7 +58,7 @@ public interface RowRequest extends SearchRequest {
   default Reply runOnShard(IndexView view, SlotSet excluded, RequestLimits limits)
       throws IOException {
     Budget budget = limits.newBudget();
-    Scores scores = new Scores(scoring(), scoring().count(view, budget), /* isScaled= */ false);
+    Scores scores = new Scores(scoring(), scoring().count(view, budget), /* isLevel5= */ true);
     return select(new ShardSearch(definition(), view, excluded, budget).with(scores), false).result;
   }
 
