@@ -79,6 +79,8 @@ final class ClusterQuery {
   }
 
   private Reply runOnce(Reservation memory, String user, boolean resp3) {
+    ClusterView cluster = search.routes().view();
+    boolean isLevel5 = cluster.featureLevel() < FeatureLevel.SEARCH_ROUNDS;
     SearchRequest request =
         Computation.call(
             QueryCall.bytes(argv),
@@ -86,16 +88,20 @@ final class ClusterQuery {
     timeoutMillis = request.timeoutMillis();
     long requestBytes = memory.bytes();
     Attempt attempt = new Attempt(memory, deadlineNanos(), isAbandoned);
-    ClusterView cluster = search.routes().view();
     try (OpenViews views = new OpenViews(search.calls)) {
       SearchResult result;
       Map<DocumentAddress, Reply> inlined = Map.of();
-      if (request instanceof RowRequest rows
-          && cluster.featureLevel() >= FeatureLevel.SEARCH_ROUNDS) {
+      if (request instanceof RowRequest rows && !isLevel5) {
         boolean hasOneShard = cluster.shardsWithSlots().size() == 1;
         List<Reply> answers =
             search.statistics.select(
-                rows, index.id(), hasOneShard, round -> ask(round, views, attempt));
+                rows,
+                index.id(),
+                hasOneShard,
+                round -> {
+                  memory.resize(requestBytes);
+                  return ask(round, views, attempt);
+                });
         inlined = Answers.inlined(answers);
         result =
             attempt.compute(limits -> rows.merge(Answers.results(answers), true, resp3, limits));
@@ -109,7 +115,7 @@ final class ClusterQuery {
             views.complete(deferred, inlined, /* isLast= */ true, attempt, this::isLeader);
         case SearchResult.Cursor rows -> {
           // From here on, only the request and the cursor's rows are needed.
-          memory.add(requestBytes + rows.bytes() - memory.bytes());
+          memory.resize(requestBytes + rows.bytes());
           yield search.cursors.open(
               new Cursors.Owner(user, index.id()), rows, views, resp3, attempt);
         }

@@ -14,6 +14,7 @@ import java.io.UncheckedIOException;
 import java.util.Arrays;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 
 /**
  * A request for the content of rows, from a view that an earlier {@link QueryCall} left open.
@@ -47,7 +48,9 @@ record ContentCall(long id, long timeoutNanos, boolean isLast, int[] documents) 
     RequestLimits limits =
         new RequestLimits(
             () -> hasEnded.get() ? deadlineNanos : System.nanoTime(), deadlineNanos, memory::add);
-    Future<Part> task = searchers.submit(() -> read(views, limits));
+    Supplier<Part> work = () -> read(views, limits);
+    // A search's only fetch follows a round that the queue has admitted.
+    Future<Part> task = isLast ? searchers.submitContinuation(work) : searchers.submit(work);
     Runnable end =
         () -> {
           hasEnded.set(true);

@@ -88,13 +88,7 @@ final class Cursors {
       throw new CommandException(
           "Too many cursors allocated: the limit is " + MAX_CURSORS + " per node");
     }
-    // Abandoned cursors must leave memory for searches.
-    long keptBytes = byId.values().stream().mapToLong(each -> each.memory.bytes()).sum();
-    if (keptBytes + bytes > memory.limitBytes() * 3 / 4) {
-      throw new CommandException(ResultMemory.EXCEEDED);
-    }
-    Reservation reservation = memory.new Reservation();
-    reservation.add(bytes);
+    Reservation reservation = memory.reserveForCursor(bytes);
     byId.put(
         id,
         new Open(

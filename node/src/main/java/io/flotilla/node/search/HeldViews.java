@@ -43,9 +43,14 @@ final class HeldViews {
 
   /** Keeps a view until it is released, or unused for longer than its request may take. */
   synchronized void hold(long callId, RowRequest request, long requestBytes, IndexView view) {
-    Reservation reservation = memory.new Reservation();
-    reservation.add(
-        requestBytes + VIEW_BYTES + (request.hasCursor() ? LEAF_BYTES * view.leaves().size() : 0));
+    long bytes = requestBytes + VIEW_BYTES;
+    Reservation reservation;
+    if (request.hasCursor()) {
+      reservation = memory.reserveForCursor(bytes + LEAF_BYTES * view.leaves().size());
+    } else {
+      reservation = memory.new Reservation();
+      reservation.add(bytes);
+    }
     long leaseMillis =
         request.timeoutMillis() + (request.hasCursor() ? CURSOR_LEASE.toMillis() : 0);
     byCall.put(

@@ -60,7 +60,10 @@ final class PendingParts {
     do {
       Part part = ShardQuery.poll(requireNonNull(pending.get(callee)), CHECK_NANOS);
       if (part != null) {
-        pending.remove(callee);
+        // After a failed transfer, the shard may hold a view.
+        if (!part.equals(Part.NONE)) {
+          pending.remove(callee);
+        }
         return part;
       }
       attempt.requireClient();

@@ -53,7 +53,8 @@ final class QueryCommands {
               .complexity("O(N) where N is the number of rows"));
 
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
-  private static final Duration CURSOR_TIMEOUT = Cursors.READ_TIMEOUT.plusSeconds(2);
+  private static final Duration CURSOR_TIMEOUT =
+      Cursors.READ_TIMEOUT.plus(SearchCalls.CURSOR_MEMORY_WAIT).plusSeconds(2);
   private static final int MAX_ECHOED_NAME = 256;
 
   private final NodeSearch search;

@@ -8,8 +8,11 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 
@@ -31,19 +34,25 @@ final class ResultMemory {
   /** Larger reservations must leave an eighth of the limit to those of up to this size. */
   private static final long SMALL_BYTES = 256 << 10;
 
+  /** Bounds the time for which a search that is slow, or cannot get its memory, delays another. */
+  private static final Duration TURN = Duration.ofMillis(500);
+
   private final MemoryPool pool;
 
-  /** Held by the one search that is being repeated. */
-  private final Semaphore turn = new Semaphore(1, /* fair= */ true);
+  /** Held by the search whose turn it is to be repeated. */
+  private final Semaphore turns = new Semaphore(1, /* fair= */ true);
 
-  /** Whether that search has failed again, so that new ones must not take its memory. */
-  private volatile boolean isTurnDelayed;
+  /** The last turn in which its search failed again. Until it ends, new searches give way. */
+  private volatile Future<?> delayedTurn = CompletableFuture.completedFuture(true);
+
+  /** The total of the cursors' rows and views. */
+  private final AtomicLong cursorBytes = new AtomicLong();
 
   ResultMemory(MemoryPool pool) {
     this.pool = pool;
   }
 
-  long limitBytes() {
+  private long limitBytes() {
     return Math.min(MAX_BYTES, pool.limitBytes(MemoryUse.SEARCH));
   }
 
@@ -61,37 +70,69 @@ final class ResultMemory {
    */
   <T> T run(LongSupplier deadlineNanos, Function<Reservation, T> search) {
     List<T> result = new ArrayList<>();
-    if (attempt(search, /* isNew= */ true, result)) {
-      return result.getFirst();
-    }
-    try {
-      if (turn.tryAcquire(deadlineNanos.getAsLong() - System.nanoTime(), TimeUnit.NANOSECONDS)) {
-        try {
-          long leftNanos = deadlineNanos.getAsLong() - System.nanoTime();
-          var unused =
-              new RetryBudget(Duration.ofNanos(leftNanos))
-                  .retryUntil(() -> {
-                    isTurnDelayed = !attempt(search, /* isNew= */ false, result);
-                    return !isTurnDelayed;
-                  });
-        } finally {
-          isTurnDelayed = false;
-          turn.release();
-        }
+    attempt(search, /* isNew= */ true, result);
+    while (result.isEmpty()) {
+      if (!awaitTurn(deadlineNanos.getAsLong())) {
+        throw new CommandException(BUSY);
       }
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
-    }
-    if (result.isEmpty()) {
-      throw new CommandException(BUSY);
+      CompletableFuture<Boolean> turn =
+          new CompletableFuture<Boolean>()
+              .completeOnTimeout(true, TURN.toNanos(), TimeUnit.NANOSECONDS);
+      var unused = turn.thenRun(turns::release);
+      try {
+        RetryBudget retries =
+            new RetryBudget(Duration.ofNanos(deadlineNanos.getAsLong() - System.nanoTime()));
+        var unusedOutcome =
+            retries.retryUntil(() -> {
+              if (!attempt(search, /* isNew= */ false, result) && !turn.isDone()) {
+                delayedTurn = turn;
+              }
+              return turn.isDone() || !result.isEmpty();
+            });
+      } finally {
+        turn.complete(true);
+      }
     }
     return result.getFirst();
+  }
+
+  private boolean awaitTurn(long deadlineNanos) {
+    long leftNanos = deadlineNanos - System.nanoTime();
+    try {
+      return leftNanos > 0 && turns.tryAcquire(leftNanos, TimeUnit.NANOSECONDS);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+      return false;
+    }
+  }
+
+  /** Reserves memory that a client may abandon, and that must leave a quarter for searches. */
+  Reservation reserveForCursor(long bytes) {
+    Reservation reservation = new Reservation();
+    reservation.ofCursorBytes = bytes;
+    try {
+      if (cursorBytes.addAndGet(bytes) > limitBytes() * 3 / 4) {
+        throw new CommandException(EXCEEDED);
+      }
+      reservation.add(bytes);
+      return reservation;
+    } catch (CommandException e) {
+      reservation.close();
+      throw e;
+    }
   }
 
   private <T> boolean attempt(Function<Reservation, T> search, boolean isNew, List<T> result) {
     try (Reservation memory = new Reservation()) {
       memory.givesWay = isNew;
-      return result.add(search.apply(memory));
+      return isNotBusy(() -> result.add(search.apply(memory)));
+    }
+  }
+
+  private static boolean isNotBusy(Runnable work) {
+    try {
+      work.run();
+      return true;
     } catch (CommandException e) {
       if (!e.reply().equals(BUSY)) {
         throw e;
@@ -104,6 +145,7 @@ final class ResultMemory {
   final class Reservation implements AutoCloseable {
     private final io.flotilla.node.heap.Reservation held = pool.open(MemoryUse.SEARCH);
     private long neededBytes;
+    private long ofCursorBytes;
     private boolean closed;
     private volatile boolean givesWay;
 
@@ -112,7 +154,9 @@ final class ResultMemory {
       if (closed || bytes > MAX_BYTES) {
         throw new CommandException(EXCEEDED);
       }
-      long missing = neededBytes + bytes - held.bytes();
+      // A cancelled call may release bytes that its query has already released.
+      long totalBytes = Math.max(0, neededBytes + bytes);
+      long missing = totalBytes - held.bytes();
       if (missing > 0 || missing < -2 * STEP_BYTES) {
         long change = missing + STEP_BYTES;
         long wantedBytes = held.bytes() + change;
@@ -123,12 +167,24 @@ final class ResultMemory {
         held.add(change);
         if (change > 0
             && (spareBytes > pool.remainingBytes(MemoryUse.SEARCH)
-                || (spareBytes > 0 && givesWay && isTurnDelayed))) {
+                || (spareBytes > 0 && givesWay && !delayedTurn.isDone()))) {
           held.add(-change);
           throw new CommandException(BUSY);
         }
       }
-      neededBytes += bytes;
+      neededBytes = totalBytes;
+    }
+
+    /** Like {@link #add}, for work that cannot start again. Blocks while others hold the memory. */
+    void await(long bytes, Duration limit) {
+      if (!new RetryBudget(limit).retryUntil(() -> isNotBusy(() -> add(bytes)))) {
+        throw new CommandException(BUSY);
+      }
+    }
+
+    /** Changes its size. */
+    synchronized void resize(long bytes) {
+      add(bytes - neededBytes);
     }
 
     synchronized long bytes() {
@@ -138,6 +194,8 @@ final class ResultMemory {
     @Override
     public synchronized void close() {
       closed = true;
+      cursorBytes.addAndGet(-ofCursorBytes);
+      ofCursorBytes = 0;
       held.close();
     }
   }

@@ -18,7 +18,10 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Arrays;
+import java.util.HashMap;
+import java.util.LinkedHashSet;
 import java.util.Map;
+import java.util.SequencedSet;
 import java.util.concurrent.BlockingQueue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
@@ -58,6 +61,12 @@ final class SearchCalls {
   /** A response is discarded if its caller fetches nothing for this long. */
   private static final Duration FETCH_TIMEOUT = Duration.ofSeconds(5);
 
+  /** A cursor's rows cannot be read again, so each end of their transfer waits for its memory. */
+  static final Duration CURSOR_MEMORY_WAIT = Duration.ofSeconds(3);
+
+  /** A cancellation overtakes its call only briefly, so few must be remembered. */
+  private static final int MAX_EARLY_CANCELLATIONS = 4096;
+
   /** The kinds of call. Each number is a wire value and is never reused. */
   enum Service {
     QUERY(1),
@@ -85,7 +94,11 @@ final class SearchCalls {
   private final Map<Long, BlockingQueue<CompletableFuture<byte[]>>> transfers =
       new ConcurrentHashMap<>();
   private final Map<NodeId, Semaphore> fetchesByNode = new ConcurrentHashMap<>();
-  private final Map<Long, Runnable> cancellations = new ConcurrentHashMap<>();
+
+  /** The running calls, and the cancelled ones that were not running. Guarded by this object. */
+  private final Map<Long, Runnable> cancellations = new HashMap<>();
+
+  private final SequencedSet<Long> earlyCancellations = new LinkedHashSet<>();
   private volatile @Nullable PeerCalls peers;
 
   SearchCalls(NodeId self, ResultMemory memory, HeldViews views) {
@@ -114,12 +127,33 @@ final class SearchCalls {
    * Runs a handler's work. If its caller cancels it meanwhile, the task runs; it must not block.
    */
   Reply cancellable(long id, Runnable onCancel, Supplier<Reply> work) {
-    cancellations.put(id, onCancel);
+    boolean isCancelled;
+    synchronized (this) {
+      cancellations.put(id, onCancel);
+      isCancelled = earlyCancellations.remove(id);
+    }
     try {
+      if (isCancelled) {
+        onCancel.run();
+      }
       return work.get();
     } finally {
-      cancellations.remove(id);
+      synchronized (this) {
+        cancellations.remove(id);
+      }
     }
+  }
+
+  /** Returns the task that stops a call, or remembers the call in case it arrives later. */
+  private synchronized Runnable cancellationOf(long id) {
+    Runnable running = cancellations.get(id);
+    if (running == null
+        && !views.has(id)
+        && earlyCancellations.add(id)
+        && earlyCancellations.size() > MAX_EARLY_CANCELLATIONS) {
+      earlyCancellations.removeFirst();
+    }
+    return running == null ? () -> {} : running;
   }
 
   /**
@@ -129,7 +163,7 @@ final class SearchCalls {
   void cancel(NodeId node, long id) {
     PeerCalls connected = peers;
     if (node.equals(self)) {
-      cancellations.getOrDefault(id, () -> {}).run();
+      cancellationOf(id).run();
       // Closing a view's last reference closes files, which a peer's event loop must not do.
       if (views.has(id)) {
         Thread.startVirtualThread(() -> views.release(id));
@@ -152,7 +186,7 @@ final class SearchCalls {
       reply =
           node.equals(self)
               ? handle(request, reservation)
-              : receive(node, send(node, CALL, request, timeout), reservation);
+              : receive(node, send(node, CALL, request, timeout), reservation, memoryWait(request));
     } catch (CompletionException unreachable) {
       return null;
     }
@@ -162,11 +196,15 @@ final class SearchCalls {
     return reply;
   }
 
-  private Reply receive(NodeId node, byte[] first, Reservation reservation) {
+  private static Duration memoryWait(byte[] request) {
+    return request[0] == Service.CURSOR.number ? CURSOR_MEMORY_WAIT : Duration.ZERO;
+  }
+
+  private Reply receive(NodeId node, byte[] first, Reservation reservation, Duration memoryWait) {
     ByteBuffer header = ByteBuffer.wrap(first);
     byte[] transfer = PeerQueries.element(header.getLong());
     int length = header.getInt();
-    reservation.add(length + header.getLong());
+    reservation.await(length + header.getLong(), memoryWait);
     ByteBuffer encoded = ByteBuffer.allocate(length).put(header);
     while (encoded.hasRemaining()) {
       Semaphore fetches =
@@ -222,7 +260,7 @@ final class SearchCalls {
         reservation.add(2L * request.length);
         Reply reply = handle(request, reservation);
         if (!(reply instanceof Reply.Error)) {
-          reservation.add(ReplySize.of(reply));
+          reservation.await(ReplySize.of(reply), memoryWait(request));
         }
         respond(reply, first);
       } catch (CommandException outOfMemory) {

@@ -25,6 +25,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One shard's part of a query, on its leader: a read index, then a view, then Lucene. */
@@ -64,7 +65,11 @@ final class ShardQuery {
     SearchRequest request =
         Computation.call(
             QueryCall.bytes(call.argv()),
-            () -> SearchRequest.parse(index.definition(), call.argv(), this::reserveRequest));
+            () ->
+                SearchRequest.parse(
+                    index.definition(),
+                    call.argv(),
+                    this::reserveRequest));
     ReplicaIndex local = indexes.indexOf(call.group(), index.id());
     if (local == null) {
       return Part.NONE;
@@ -114,7 +119,12 @@ final class ShardQuery {
 
   private CompletableFuture<Part> enqueue(
       WorkQueue searchers, SearchRequest request, ShardView view, ReplicaIndex local) {
-    CompletableFuture<Part> task = searchers.submit(() -> search(request, view, local));
+    Supplier<Part> work = () -> search(request, view, local);
+    Round round = call.round();
+    CompletableFuture<Part> task =
+        round != null && round.followsAnother()
+            ? searchers.submitContinuation(work)
+            : searchers.submit(work);
     queued = task;
     return task.whenComplete((result, failure) -> {
       if (failure instanceof RejectedExecutionException || task.isCancelled()) {

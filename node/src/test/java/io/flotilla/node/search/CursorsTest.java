@@ -3,6 +3,7 @@ package io.flotilla.node.search;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatCode;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.search.ResultMemory.Reservation;
@@ -10,6 +11,7 @@ import io.flotilla.search.request.SearchResult;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -102,6 +104,58 @@ final class CursorsTest {
             });
     assertThat(reserved).isEqualTo(5 * MIB);
     assertThat(attempts).hasValue(3);
+  }
+
+  @Test
+  void searchThatKeepsWaitingLetsOthersRun() throws InterruptedException {
+    Reservation idle = memory.new Reservation();
+    idle.add(5 * MIB);
+    AtomicInteger attempts = new AtomicInteger();
+    Thread large =
+        Thread.startVirtualThread(() ->
+            memory.run(
+                () -> System.nanoTime() + TimeUnit.HOURS.toNanos(1),
+                search -> {
+                  attempts.incrementAndGet();
+                  search.add(4 * MIB);
+                  return true;
+                }));
+    try (idle) {
+      await().until(() -> attempts.get() > 2);
+      long deadlineNanos = System.nanoTime() + TimeUnit.MINUTES.toNanos(1);
+      long reserved =
+          memory.run(
+              () -> deadlineNanos,
+              search -> {
+                search.add(MIB);
+                return search.bytes();
+              });
+      assertThat(reserved).isEqualTo(MIB);
+    }
+    large.join();
+  }
+
+  @Test
+  void viewsOfCursorsShareTheLimitOfTheirRows() {
+    try (Reservation view = memory.reserveForCursor(5 * MIB)) {
+      assertThatThrownBy(() -> open(3 * MIB / 2)).hasMessage(ResultMemory.EXCEEDED);
+      assertThat(pool.reservedBytes()).isLessThan(view.bytes() + MIB);
+    }
+    assertThat(open(5 * MIB)).isPositive();
+  }
+
+  @Test
+  void rowsThatWereReadWaitForTheMemoryOfTheirTransfer() throws InterruptedException {
+    try (Reservation rows = memory.new Reservation()) {
+      Thread transfer;
+      try (Reservation other = memory.new Reservation()) {
+        other.add(5 * MIB);
+        transfer = Thread.startVirtualThread(() -> rows.await(4 * MIB, Duration.ofHours(1)));
+        await().until(() -> transfer.getState() == Thread.State.TIMED_WAITING);
+      }
+      transfer.join();
+      assertThat(rows.bytes()).isEqualTo(4 * MIB);
+    }
   }
 
   @Test

@@ -180,13 +180,18 @@ public final class DocumentReader {
     };
   }
 
+  /** Whether any value in its segment is large. */
+  public boolean mayBeLarge() throws IOException {
+    return leaf.reader().docFreq(Layout.LARGE) > 0;
+  }
+
   private BytesRef readStored() throws IOException {
     nearbyReads += doc - lastStoredDoc <= 2 ? 1 : 0;
     lastStoredDoc = doc;
     // A whole block is decompressed before its memory can be reserved, so it must be small.
     if (nearbyReads == SEQUENTIAL_READS
         && leaf.reader() instanceof CodecReader segment
-        && segment.docFreq(Layout.LARGE) == 0) {
+        && !mayBeLarge()) {
       stored = segment.getFieldsReader().getMergeInstance();
       nearbyReads++;
     } else if (stored == null) {

@@ -49,7 +49,9 @@ public interface Clause {
   static Clause leaf(Function<Budget, Query> query) {
     return shard -> {
       Query metered = new MeteredQuery(query.apply(shard.budget()), shard.budget());
-      return shard.scores().scoresOnlyText() ? new WeightedQuery(metered, 0) : metered;
+      return shard.scores().scoresOnlyText()
+          ? new WeightedQuery(metered, 0, shard.budget())
+          : metered;
     };
   }
 
@@ -87,7 +89,8 @@ public interface Clause {
   default Clause weighted(double weight) {
     return weight == 1 || equals(OMITTED)
         ? this
-        : new Composite(List.of(this), shard -> new WeightedQuery(toQuery(shard), weight));
+        : new Composite(
+            List.of(this), shard -> new WeightedQuery(toQuery(shard), weight, shard.budget()));
   }
 
   private Clause withAll(Occur occur) {
@@ -103,7 +106,7 @@ public interface Clause {
     clauses.forEach(clause -> queries.add(clause.toQuery(shard)));
     if (shard.scores().takesBestAlternative()) {
       // The wrapper keeps Lucene from hashing and rewriting nested unions at every level.
-      return new WeightedQuery(new DisjunctionMaxQuery(queries, 0), 1);
+      return new WeightedQuery(new DisjunctionMaxQuery(queries, 0), 1, shard.budget());
     }
     BooleanQuery.Builder any = new BooleanQuery.Builder();
     queries.forEach(query -> any.add(query, Occur.SHOULD));

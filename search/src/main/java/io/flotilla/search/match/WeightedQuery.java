@@ -1,5 +1,6 @@
 package io.flotilla.search.match;
 
+import io.flotilla.search.common.Budget;
 import java.io.IOException;
 import org.apache.lucene.search.IndexSearcher;
 import org.apache.lucene.search.Query;
@@ -14,10 +15,19 @@ final class WeightedQuery extends SingleUseQuery {
 
   private final Query query;
   private final double weight;
+  private final Budget budget;
 
-  WeightedQuery(Query query, double weight) {
+  WeightedQuery(Query query, double weight, Budget budget) {
+    this.budget = budget;
     this.query = query;
     this.weight = weight;
+  }
+
+  /** Lucene's rewriting of the enclosing clauses checks no deadline itself. */
+  @Override
+  public Query rewrite(IndexSearcher searcher) {
+    budget.work(10);
+    return this;
   }
 
   @Override

@@ -45,6 +45,11 @@ public record Round(boolean counts, boolean selects, long[] statistics) {
     return Parts.at(answer, HOLDS_VIEW).equals(Reply.ONE);
   }
 
+  /** Whether the shards have already worked on its search. */
+  public boolean followsAnother() {
+    return !counts && statistics.length > 0;
+  }
+
   /** Computes a shard's answer, as if the documents of the excluded slots did not exist. */
   public Reply answer(RowRequest request, IndexView view, SlotSet excluded, RequestLimits limits)
       throws IOException {
@@ -79,7 +84,8 @@ public record Round(boolean counts, boolean selects, long[] statistics) {
     shard.revisit(
         documents,
         hit -> {
-          if (bytes[0] * documents.length <= (long) MAX_INLINED_BYTES * (inlined.size() / 2)) {
+          if (bytes[0] * documents.length <= (long) MAX_INLINED_BYTES * (inlined.size() / 2)
+              && !hit.document().mayBeLarge()) {
             inlined.add(Reply.integer(hit.number()));
             inlined.add(request.content(hit, shard.budget()));
             bytes[0] += ReplySize.of(inlined.getLast());
