@@ -116,6 +116,7 @@ final class CostlyRequestsTest {
           SearchRequest.parse(
               definition,
               SimulatedShards.command("FT.SEARCH i ? PARAMS 2 p ?", query, "?".repeat(4 * 1536)),
+              false,
               bytes::addAndGet);
           return bytes.get();
         };

@@ -2,6 +2,7 @@ package io.flotilla.search;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.search.request.RequestLimits;
 import java.nio.file.Path;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
@@ -80,6 +81,28 @@ final class RoundsTest {
     shards.hasOneRound = true;
     assertThat(shards.call("FT.SEARCH i boa* WITHSCORES NOCONTENT LIMIT 0 1"))
         .containsExactly("9", "k0", "1");
+  }
+
+  /** Each shard parses the query, so the parts of one reply would have different meanings. */
+  @Test
+  void syntaxAtLevel5IsThatOfThePreviousVersion() {
+    shards.call("HSET with t ?", "covid 19 caf\303\251");
+    shards.call("HSET without t ?", "covid cafe");
+    assertThat(shards.call("FT.SEARCH i ? NOCONTENT", "covid -(19)"))
+        .containsExactly("1", "without");
+    shards.hasOneRound = true;
+    assertThat(shards.call("FT.SEARCH i ? NOCONTENT", "covid -19")).containsExactly("1", "without");
+    assertThat(shards.call("FT.SEARCH i w'caf?' NOCONTENT DIALECT 2"))
+        .containsExactly("1", "without");
+  }
+
+  @Test
+  void largeDocumentOutsideThePageNeedsNoMemory() {
+    shards.call("HSET small n 1000");
+    shards.call("HSET large n 1001 body ?", "x".repeat(1 << 20));
+    shards.limits = new RequestLimits(() -> 0, 1, bytes -> assertThat(bytes).isLessThan(1 << 20));
+    assertThat(shards.call("FT.SEARCH i ? SORTBY n DESC LIMIT 1 1", "@n:[1000 1001]"))
+        .startsWith("2", "small");
   }
 
   @Test

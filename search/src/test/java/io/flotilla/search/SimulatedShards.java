@@ -181,7 +181,8 @@ final class SimulatedShards implements Subject, AutoCloseable {
   }
 
   private Reply search(byte[][] argv) throws IOException {
-    SearchRequest request = SearchRequest.parse(requireNonNull(definition), argv, limits.reserve());
+    SearchRequest request =
+        SearchRequest.parse(requireNonNull(definition), argv, hasOneRound, limits.reserve());
     if (flushes) {
       advance(0);
     }

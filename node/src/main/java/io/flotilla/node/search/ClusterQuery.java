@@ -84,7 +84,7 @@ final class ClusterQuery {
     SearchRequest request =
         Computation.call(
             QueryCall.bytes(argv),
-            () -> SearchRequest.parse(index.definition(), argv, memory::add));
+            () -> SearchRequest.parse(index.definition(), argv, isLevel5, memory::add));
     timeoutMillis = request.timeoutMillis();
     long requestBytes = memory.bytes();
     Attempt attempt = new Attempt(memory, deadlineNanos(), isAbandoned);

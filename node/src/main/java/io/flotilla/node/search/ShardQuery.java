@@ -69,6 +69,7 @@ final class ShardQuery {
                 SearchRequest.parse(
                     index.definition(),
                     call.argv(),
+                    /* isLevel5= */ call.round() == null,
                     this::reserveRequest));
     ReplicaIndex local = indexes.indexOf(call.group(), index.id());
     if (local == null) {

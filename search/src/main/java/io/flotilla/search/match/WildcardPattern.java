@@ -8,13 +8,15 @@ import io.flotilla.search.common.Utf8;
  * In a term that is not UTF-8, each byte is a character.
  *
  * @param symbols the bytes of the pattern, with a character above 255 for each wildcard
+ * @param matchesBytes whether each byte is a character in all terms
  */
-public record WildcardPattern(String prefix, String symbols) implements TermPattern {
+public record WildcardPattern(String prefix, String symbols, boolean matchesBytes)
+    implements TermPattern {
   private static final char ANY = 256;
   private static final char ONE = 257;
 
   /** Parses a pattern. */
-  public static WildcardPattern parse(String pattern) {
+  public static WildcardPattern parse(String pattern, boolean matchesBytes) {
     StringBuilder symbols = new StringBuilder();
     for (int i = 0; i < pattern.length(); i++) {
       char c = pattern.charAt(i);
@@ -25,19 +27,19 @@ public record WildcardPattern(String prefix, String symbols) implements TermPatt
       }
     }
     int literals = (int) symbols.chars().takeWhile(c -> c < ANY).count();
-    return new WildcardPattern(symbols.substring(0, literals), symbols.toString());
+    return new WildcardPattern(symbols.substring(0, literals), symbols.toString(), matchesBytes);
   }
 
   /** Matches literal text, with anything before it, after it, or both. */
   public static WildcardPattern around(boolean anyStart, String text, boolean anyEnd) {
     String escaped = text.replace("\\", "\\\\").replace("*", "\\*").replace("?", "\\?");
-    return parse((anyStart ? "*" : "") + escaped + (anyEnd ? "*" : ""));
+    return parse((anyStart ? "*" : "") + escaped + (anyEnd ? "*" : ""), false);
   }
 
   /** Backtracks only to the last star, so the cost is at most the product of the lengths. */
   @Override
   public boolean matches(String term, Budget budget) {
-    boolean isUtf8 = symbols.indexOf(ONE) >= 0 && Utf8.decode(term) != null;
+    boolean isUtf8 = !matchesBytes && symbols.indexOf(ONE) >= 0 && Utf8.decode(term) != null;
     int symbol = 0;
     int afterStar = -1;
     int starEnd = 0;

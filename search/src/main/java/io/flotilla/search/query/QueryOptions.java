@@ -15,7 +15,9 @@ import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.search.schema.Language;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -42,6 +44,10 @@ public final class QueryOptions {
   private @Nullable Stemmer stemmer;
   private boolean isVerbatim;
   private long dialect = 1;
+
+  /** Whether {@code -19} is a negation and {@code ?} is one byte, as at that feature level. */
+  final boolean isLevel5;
+
   private long timeoutMillis = DEFAULT_TIMEOUT_MILLIS;
   private long substitutedBytes;
   private String scorer = "BM25STD";
@@ -49,7 +55,8 @@ public final class QueryOptions {
   private Proximity proximity = Proximity.ANY;
 
   /** Starts with the defaults of an index. */
-  public QueryOptions(IndexDefinition definition, Budget budget) {
+  public QueryOptions(IndexDefinition definition, boolean isLevel5, Budget budget) {
+    this.isLevel5 = isLevel5;
     this.budget = budget;
     this.definition = definition;
     this.defaultScope = new Scope(definition.fields(), false, false);
@@ -63,8 +70,9 @@ public final class QueryOptions {
       case "PARAMS" -> parseParameters(in.nextCounted());
       case "DIALECT" -> {
         dialect = in.nextLong(1);
-        if (dialect > 2) {
-          throw SearchErrors.unsupported("DIALECT " + dialect);
+        // Dialects 3 and 4 differ from 2 only in returning all values of a JSON path.
+        if (dialect > 4 || (dialect > 2 && definition.options().isJson())) {
+          throw SearchErrors.unsupported("DIALECT " + dialect + (dialect > 4 ? "" : " on JSON"));
         }
       }
       case "TIMEOUT" -> timeoutMillis = in.nextLong(0);
@@ -101,6 +109,10 @@ public final class QueryOptions {
   /** The highlighter for the terms of a clause. */
   public Highlighter highlighter(
       Clause clause, Highlighter.@Nullable Tags tags, Highlighter.@Nullable Summary summary) {
+    if (!Collections.disjoint(definition.options().hints(), List.of("NOHL", "NOOFFSETS"))) {
+      throw new CommandException(
+          new Reply.Error("Cannot use HIGHLIGHT or SUMMARIZE: the index has NOHL or NOOFFSETS"));
+    }
     return new Highlighter(clause.terms(), language, stopWords, tags, summary);
   }
 

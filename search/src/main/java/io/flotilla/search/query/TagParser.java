@@ -42,7 +42,9 @@ final class TagParser {
 
   private void parseTag() {
     if (in.isAt("w'")) {
-      addPattern(new TextParser(in, options).wildcard(), WildcardPattern::parse);
+      addPattern(
+          new TextParser(in, options).wildcard(),
+          text -> WildcardPattern.parse(text, options.isLevel5));
       return;
     }
     boolean anyStart = in.accept("*");

@@ -25,7 +25,7 @@ record TextParser(TextCursor in, QueryOptions options) {
 
   /** Whether a minus sign and a whole word of digits follow, which is no negation. */
   boolean isAtNegativeNumber() {
-    if (in.peek() != '-') {
+    if (in.peek() != '-' || options.isLevel5) {
       return false;
     }
     int end = 1;
@@ -38,7 +38,7 @@ record TextParser(TextCursor in, QueryOptions options) {
   Clause parse(Scope scope) {
     in.countTerm();
     if (in.isAt("w'") && !options.isDialect1()) {
-      return pattern(scope, WildcardPattern.parse(Utf8.lower(wildcard())));
+      return pattern(scope, WildcardPattern.parse(Utf8.lower(wildcard()), options.isLevel5));
     }
     return switch (in.peek()) {
       case '"', '\'' -> phrase(scope);

@@ -32,9 +32,9 @@ record Aggregation(
     RowCursor.@Nullable Options cursor,
     long timeoutMillis)
     implements RowRequest {
-  static Aggregation parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
+  static Aggregation parse(
+      IndexDefinition definition, ArgumentCursor in, QueryOptions options, Budget budget) {
     String query = in.next();
-    QueryOptions options = new QueryOptions(definition, budget);
     PipelineParser steps = new PipelineParser(definition, options::parameter, budget);
     RowCursor.Options cursor = null;
     while (in.hasNext()) {

@@ -28,8 +28,8 @@ record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion fusion, 
    */
   private static final long MIN_TIMEOUT_MILLIS = 1000;
 
-  static HybridSearch parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
-    QueryOptions options = new QueryOptions(definition, budget);
+  static HybridSearch parse(
+      IndexDefinition definition, ArgumentCursor in, QueryOptions options, Budget budget) {
     HybridParser searches = new HybridParser(in, options);
     PipelineParser steps = new PipelineParser(definition, options::parameter, budget);
     while (in.hasNext()) {

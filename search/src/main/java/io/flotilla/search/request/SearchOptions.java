@@ -29,9 +29,9 @@ record SearchOptions(
     boolean withPayloads,
     boolean withSortKeys,
     long timeoutMillis) {
-  static SearchOptions parse(IndexDefinition definition, ArgumentCursor in, Budget budget) {
+  static SearchOptions parse(
+      IndexDefinition definition, ArgumentCursor in, QueryOptions options, Budget budget) {
     String query = in.next();
-    QueryOptions options = new QueryOptions(definition, budget);
     String sortBy = null;
     boolean descending = false;
     Page page = Page.DEFAULT;

@@ -28,24 +28,27 @@ import org.jspecify.annotations.Nullable;
 public interface SearchRequest {
   /** Parses a command without accounting for its memory. */
   static SearchRequest parse(IndexDefinition definition, byte[][] argv) {
-    return parse(definition, argv, bytes -> {});
+    return parse(definition, argv, /* isLevel5= */ false, bytes -> {});
   }
 
   /**
    * Parses a whole command, whose second argument names this index.
    *
+   * @param isLevel5 whether to read queries as the nodes of that feature level do
    * @param reserve receives the memory of the parsed request, as in {@link RequestLimits}
    */
-  static SearchRequest parse(IndexDefinition definition, byte[][] argv, LongConsumer reserve) {
+  static SearchRequest parse(
+      IndexDefinition definition, byte[][] argv, boolean isLevel5, LongConsumer reserve) {
     Budget budget = Budget.forParsing(reserve);
     budget.hold(Stream.of(argv).mapToLong(each -> 2L * (Datum.OVERHEAD_BYTES + each.length)).sum());
     String command = Ascii.text(argv[0]).toUpperCase(Locale.ROOT);
     ArgumentCursor in = new ArgumentCursor(command, Arrays.asList(argv).subList(2, argv.length));
+    QueryOptions options = new QueryOptions(definition, isLevel5, budget);
     return switch (command) {
       case "FT.SEARCH" ->
-          new DocumentSearch(definition, SearchOptions.parse(definition, in, budget));
-      case "FT.AGGREGATE" -> Aggregation.parse(definition, in, budget);
-      case "FT.HYBRID" -> HybridSearch.parse(definition, in, budget);
+          new DocumentSearch(definition, SearchOptions.parse(definition, in, options, budget));
+      case "FT.AGGREGATE" -> Aggregation.parse(definition, in, options, budget);
+      case "FT.HYBRID" -> HybridSearch.parse(definition, in, options, budget);
       case "FT.INFO" -> new IndexInfo(definition);
       case "FT.TAGVALS" -> TagValues.parse(definition, in.next());
       default -> throw new IllegalArgumentException("not a search request: " + command);

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param prefixes never empty; an empty prefix matches all keys
  * @param customStopWords null for the default list
- * @param hints storage options that have no effect
+ * @param hints storage options that do not change what is indexed
  */
 public record IndexOptions(
     boolean isJson,
