@@ -111,6 +111,30 @@ final class LuceneIndexTest {
   }
 
   @Test
+  void smallSegmentsMergeWithoutTheMemoryForALargeValue() throws IOException {
+    close();
+    AtomicBoolean hasMemory = new AtomicBoolean(true);
+    resources =
+        new IndexResources(
+            new IndexingHeap(
+                64 << 20,
+                () -> 64 << 20,
+                bytes -> {},
+                () -> new IndexingHeap.Lease(bytes -> hasMemory.get(), () -> {})),
+            () -> false);
+    open();
+    put("large", "other", "x".repeat(3 << 20));
+    hasMemory.set(false);
+    for (int i = 0; i < 60; i++) {
+      put("k" + i, "n", "1");
+      maintain(0);
+    }
+
+    await().pollInSameThread().until(() -> maintain(0) && segments(leaf -> true) < 20);
+    assertThat(search("FT.SEARCH i * LIMIT 0 0")).containsExactly("61");
+  }
+
+  @Test
   void openSegmentsAreCountedUntilTheIndexIsEvicted() throws IOException {
     close();
     AtomicLong used = new AtomicLong();

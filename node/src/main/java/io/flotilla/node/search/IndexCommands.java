@@ -237,7 +237,7 @@ final class IndexCommands {
             (keys, selection) -> KeyDeletion.run(call.session(), call.request(), keys, selection),
             steps)
         .run(index.definition().name());
-    steps.change(() -> change(set -> set.remove(index.id())));
+    steps.change(() -> change(set -> set.removeUnchanged(index)));
     return Reply.OK;
   }
 

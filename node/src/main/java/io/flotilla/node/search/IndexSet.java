@@ -5,6 +5,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.metadata.SearchIndexRegistry;
 import java.util.Collection;
@@ -92,6 +93,14 @@ final class IndexSet {
 
   void remove(long id) {
     byName.values().removeIf(index -> index.getId() == id);
+  }
+
+  /** Fails if the name has another ID meanwhile, as after FT.ALTER. */
+  void removeUnchanged(Index index) {
+    remove(index.id());
+    if (byName.containsKey(ByteString.copyFrom(Ascii.bytes(index.definition().name())))) {
+      throw new CommandException(QueryCall.INDEX_CHANGED);
+    }
   }
 
   void remove(ByteString name) {

@@ -229,6 +229,18 @@ final class IndexCommandsTest {
   }
 
   @Test
+  void dropThatBeganBeforeAlterFails() {
+    create("a");
+    SearchIndex before = stored().getFirst();
+    client.expect("FT.ALTER a SCHEMA ADD g TEXT", "OK");
+    ClusterIndexes indexes = new ClusterIndexes(node.cluster, 0);
+
+    assertThatThrownBy(() -> indexes.change(set -> set.removeUnchanged(IndexSet.parse(before))))
+        .hasMessageContaining("dropped or replaced");
+    assertThat(stored()).hasSize(1);
+  }
+
+  @Test
   void retriedFlushSparesANewerIndex() {
     create("a");
     node.cluster.proposer =

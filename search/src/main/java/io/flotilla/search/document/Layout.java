@@ -29,7 +29,7 @@ public final class Layout {
   public static final Term FAILED = new Term("state", "failed");
 
   /** Marks a stored value of more than {@link #LARGE_BYTES}. */
-  static final Term LARGE = new Term("state", "large");
+  public static final Term LARGE = new Term("state", "large");
 
   static final int LARGE_BYTES = 128 << 10;
 

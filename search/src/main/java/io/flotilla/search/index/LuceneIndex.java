@@ -142,7 +142,7 @@ public final class LuceneIndex implements Closeable {
       @Nullable Fingerprint reconciled,
       DocumentCost cost)
       throws IOException {
-    merges.recordValue(source.bytes());
+    planner.largeValues.add(source.bytes());
     if (source.fingerprint().equals(reconciled)) {
       return;
     }
@@ -277,6 +277,7 @@ public final class LuceneIndex implements Closeable {
       previous.close();
       heap.updateSegments(overlay);
     }
+    planner.largeValues.inspect(overlay.reader());
     heap.update(0, files.ramBytesUsed());
   }
 
@@ -295,7 +296,8 @@ public final class LuceneIndex implements Closeable {
     }
     reopen();
     stats = count(overlay);
-    Evicted evicted = evicted(files.path(), definition, resources, merges.largestValueBytes());
+    Evicted evicted =
+        evicted(files.path(), definition, resources, planner.largeValues.largestBytes());
     close();
     return evicted;
   }
@@ -310,7 +312,7 @@ public final class LuceneIndex implements Closeable {
       LuceneIndex index =
           new LuceneIndex(
               IndexFiles.openAgain(directory, resources), definition, resources, OpenMode.APPEND);
-      index.merges.recordValue(largestValueBytes);
+      index.planner.largeValues.add(largestValueBytes);
       return index;
     };
   }

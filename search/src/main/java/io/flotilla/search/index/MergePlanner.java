@@ -26,6 +26,8 @@ final class MergePlanner extends FilterMergePolicy {
   /** The documents that may lack a graph while the index is busy. */
   private static final int MAX_SCANNED_DOCUMENTS = 20_000;
 
+  final LargeValues largeValues = new LargeValues();
+
   private final IndexResources resources;
   private final boolean needsGraphs;
   private final long maxSegmentBytes;
@@ -70,12 +72,24 @@ final class MergePlanner extends FilterMergePolicy {
 
   @Override
   public @Nullable MergeSpecification findMerges(
-      MergeTrigger trigger, SegmentInfos segments, MergeContext context) throws IOException {
+      MergeTrigger trigger, SegmentInfos all, MergeContext context) throws IOException {
+    SegmentInfos segments = affordable(all);
     if (resources.areMergesPaused()) {
       return onlySmall(super.findMerges(trigger, segments, context));
     }
     MergeSpecification graph = needsGraphs ? findGraphMerge(segments, context) : null;
     return graph == null ? super.findMerges(trigger, segments, context) : graph;
+  }
+
+  /** Leaves out the segments with large values while a merge could not reserve their memory. */
+  private SegmentInfos affordable(SegmentInfos all) {
+    long bytes = largeValues.mergeBytes();
+    if (bytes == 0 || resources.canReserve(bytes)) {
+      return all;
+    }
+    SegmentInfos small = new SegmentInfos(all.getIndexCreatedVersionMajor());
+    small.addAll(all.asList().stream().filter(largeValues::isSmall).toList());
+    return small;
   }
 
   /** Small merges continue during a pause, because a process can map only so many files. */

@@ -20,9 +20,6 @@ final class MergeRunner extends MergeScheduler {
   /** A merge of this size takes a few milliseconds. */
   private static final long TINY_MERGE_BYTES = 1 << 20;
 
-  /** A merge may buffer a stored value when it reads and when it writes it. */
-  private static final int VALUE_COPIES = 2;
-
   private final IndexResources resources;
   private final MergePlanner planner;
 
@@ -31,7 +28,6 @@ final class MergeRunner extends MergeScheduler {
 
   private final AtomicInteger unfinished = new AtomicInteger();
   private volatile @Nullable Exception failure;
-  private volatile long largestValueBytes;
   private boolean isStopped;
 
   MergeRunner(IndexResources resources, MergePlanner planner) {
@@ -58,8 +54,8 @@ final class MergeRunner extends MergeScheduler {
       return;
     }
     try (IndexingHeap.Lease lease = resources.openLease()) {
-      long bytes = VALUE_COPIES * largestValueBytes;
-      if (bytes > DocumentCost.UNRESERVED_BYTES && !lease.tryAdd(bytes)) {
+      long bytes = planner.largeValues.mergeBytes(merge.segments);
+      if (bytes > 0 && !lease.tryAdd(bytes)) {
         merge.setAborted(); // The next maintenance plans it again.
       }
       source.merge(merge);
@@ -69,17 +65,6 @@ final class MergeRunner extends MergeScheduler {
     } finally {
       unfinished.decrementAndGet();
     }
-  }
-
-  /** Must be called for each value of the index. */
-  void recordValue(long bytes) {
-    if (bytes > largestValueBytes) {
-      largestValueBytes = bytes;
-    }
-  }
-
-  long largestValueBytes() {
-    return largestValueBytes;
   }
 
   /** Runs the tiny merges that are queued on the calling thread. */

@@ -7,10 +7,10 @@ record Due(Urgency urgency, long atNanos) {
     /** A search waits. */
     SEARCH,
 
-    /** A full batch of keys is dirty, or a reconciliation is running. */
+    /** A full batch of keys is dirty, a reconciliation is running, or the index can close. */
     BACKLOG,
 
-    /** A reconciliation can start, or the index can close. A few such indexes proceed at a time. */
+    /** A reconciliation can start. A few run at a time. */
     QUEUED,
 
     /** A few keys are dirty, or maintenance is due. Such steps are costly for their effect. */

@@ -55,13 +55,17 @@ final class Expirations {
   private SlotSet scanned = SlotSet.NONE;
 
   private int nextSlot;
-  private long tooManyAtIndex = -1;
+
+  /** When a search may check again whether the sweep has left few enough keys. */
+  private long recheckAtNanos;
+
   private CompletableFuture<?> clockEntry = CompletableFuture.completedFuture(true);
 
   Expirations(IndexDefinition definition, IndexerHost host, IndexerMemory memory) {
     this.definition = definition;
     this.host = host;
     this.memory = memory;
+    this.recheckAtNanos = host.nanoTime();
   }
 
   /** Must be called for each capture. */
@@ -92,7 +96,7 @@ final class Expirations {
     if (firstDueMillis > millis) {
       return millis;
     }
-    if (machine.appliedIndex() == tooManyAtIndex || !listUpTo(millis, machine, served)) {
+    if (host.nanoTime() - recheckAtNanos < 0 || !listUpTo(millis, machine, served)) {
       return -1;
     }
     List<byte[]> due = dueKeys(machine.storedValues(), served, millis);
@@ -129,7 +133,7 @@ final class Expirations {
       }
     }
     if (horizonMillis < millis) {
-      tooManyAtIndex = machine.appliedIndex();
+      recheckAtNanos = host.nanoTime() + ReplicaIndex.BATCH_NANOS;
       return false;
     }
     return nextSlot == HashSlot.COUNT;

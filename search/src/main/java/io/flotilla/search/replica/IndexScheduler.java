@@ -37,8 +37,11 @@ public final class IndexScheduler {
     BACKGROUND
   }
 
-  /** A reconciliation keeps its index open, so further ones start only below this backlog. */
-  private static final int MAX_BACKLOG_FOR_QUEUED = 8;
+  /** A reconciliation keeps its index open, so only this many run at a time. */
+  private static final int MAX_RECONCILIATIONS = 8;
+
+  /** The limit for starting one that a search waits for. */
+  private static final int MAX_AWAITED_RECONCILIATIONS = 64;
 
   private static final int PAUSE_PER_ROUTINE_TIME = 9;
   private static final long MAX_PAUSE_NANOS = 1_000_000_000;
@@ -61,6 +64,7 @@ public final class IndexScheduler {
   private final Map<Urgency, NavigableSet<Turn>> queues = new EnumMap<>(Urgency.class);
   private final Map<ReplicaIndex, Turn> turns = new HashMap<>();
   private final Set<ReplicaIndex> claimed = new HashSet<>();
+  private final Set<ReplicaIndex> reconciling = new HashSet<>();
 
   /** The least recently used first. */
   private final SequencedSet<ReplicaIndex> open = new LinkedHashSet<>();
@@ -103,6 +107,19 @@ public final class IndexScheduler {
     }
   }
 
+  /** Whether a claimed index may reconcile. It then may until it has no dirty slots. */
+  boolean admitReconciliation(ReplicaIndex index, boolean isAwaited) {
+    lock.lock();
+    try {
+      if (reconciling.size() < (isAwaited ? MAX_AWAITED_RECONCILIATIONS : MAX_RECONCILIATIONS)) {
+        reconciling.add(index);
+      }
+      return reconciling.contains(index);
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Waits until a step of this lane is due. Returns false once the scheduler has stopped. */
   public boolean awaitStep(Lane lane) throws InterruptedException {
     lock.lock();
@@ -129,7 +146,7 @@ public final class IndexScheduler {
     long startNanos = nanoTime.getAsLong();
     boolean wasOpen = turn.index.isOpen();
     try {
-      turn.index.step();
+      turn.index.step(lane);
     } finally {
       release(turn.index);
     }
@@ -182,8 +199,9 @@ public final class IndexScheduler {
   /** The pause of routine steps lets them go first without starving a backlog. */
   private Urgency chooseBackground() {
     if (nanosUntil(Urgency.QUEUED) <= 0) {
-      schedule(
-          queue(Urgency.QUEUED).getFirst().index, new Due(Urgency.BACKLOG, nanoTime.getAsLong()));
+      ReplicaIndex next = queue(Urgency.QUEUED).getFirst().index;
+      reconciling.add(next);
+      schedule(next, new Due(Urgency.BACKLOG, nanoTime.getAsLong()));
     }
     boolean hasPaused = nanoTime.getAsLong() - routineAtNanos >= 0;
     return (hasPaused && nanosUntil(Urgency.ROUTINE) <= 0) || nanosUntil(Urgency.BACKLOG) > 0
@@ -201,9 +219,7 @@ public final class IndexScheduler {
 
   private long nanosUntil(Urgency urgency) {
     if (queue(urgency).isEmpty()
-        || (urgency == Urgency.QUEUED
-            && queue(Urgency.BACKLOG).size() >= MAX_BACKLOG_FOR_QUEUED
-            && nanosUntil(Urgency.BACKLOG) <= 0)) {
+        || (urgency == Urgency.QUEUED && reconciling.size() >= MAX_RECONCILIATIONS)) {
       return Long.MAX_VALUE;
     }
     long nowNanos = nanoTime.getAsLong();
@@ -256,8 +272,12 @@ public final class IndexScheduler {
   }
 
   private void release(ReplicaIndex index) {
+    boolean needsReconciliation = index.needsReconciliation();
     lock.lock();
     try {
+      if (!needsReconciliation && reconciling.remove(index)) {
+        backgroundChanged.signal();
+      }
       open.remove(index);
       if (index.isOpen()) {
         open.add(index);

@@ -32,6 +32,12 @@ final class IndexUpdater {
 
   private static final long PASS_BYTES = 1 << 20;
 
+  /** Costly documents end a step after about this time, so that other indexes get the thread. */
+  private static final long STEP_NANOS = 500_000_000;
+
+  /** A reconciliation starts with so few keys per capture, because their cost is unknown. */
+  private static final int FIRST_SCAN_KEYS = 8;
+
   final PostponedKeys postponed = new PostponedKeys();
   final Expirations expirations;
 
@@ -41,6 +47,7 @@ final class IndexUpdater {
   private final PendingChanges pending;
   private final Backlog backlog;
   private @Nullable SlotScan scan;
+  private int scanKeys = FIRST_SCAN_KEYS;
 
   /**
    * The result of a task on the shard loop.
@@ -93,7 +100,9 @@ final class IndexUpdater {
     }
     SlotScan running = scan;
     Capture capture =
-        host.onLoop(machine -> running.advance(machine.storedValues(), smallCapture(machine)));
+        host.onLoop(
+            machine -> running.advance(machine.storedValues(), smallCapture(machine, scanKeys)));
+    long startNanos = host.nanoTime();
     expirations.record(capture);
     for (StoredValues.Copy copy : capture.copies) {
       Value value = copy.withoutExpired(capture.timeMillis);
@@ -102,6 +111,11 @@ final class IndexUpdater {
       } else {
         putOrPostpone(copy.key(), () -> index.putScanned(copy.key(), value));
       }
+    }
+    long affordableKeys =
+        STEP_NANOS * capture.copies.size() / Math.max(1, host.nanoTime() - startNanos);
+    if (!capture.copies.isEmpty()) {
+      scanKeys = Math.clamp(affordableKeys, 1, Math.min(8 * scanKeys, PASS_KEYS));
     }
     if (running.isDone()) {
       index.endReconciliation();
@@ -114,15 +128,23 @@ final class IndexUpdater {
     Pass pass = host.onLoop(machine -> capture(machine, requests));
     long startNanos = host.nanoTime();
     memory.addBytes(pass.capture.bytes);
+    List<StoredValues.Copy> copies = pass.capture.copies;
+    int indexed = 0;
     try {
-      for (StoredValues.Copy copy : pass.capture.copies) {
+      while (indexed < copies.size() && host.nanoTime() - startNanos < STEP_NANOS) {
+        StoredValues.Copy copy = copies.get(indexed++);
         Value value = copy.withoutExpired(pass.capture.timeMillis);
         putOrPostpone(copy.key(), () -> index.put(copy.key(), value));
       }
     } finally {
       memory.addBytes(-pass.capture.bytes);
     }
-    backlog.recordIndexed(pass.capture.copies.size(), host.nanoTime() - startNanos);
+    backlog.recordIndexed(indexed, host.nanoTime() - startNanos);
+    if (indexed < copies.size()) {
+      copies.subList(indexed, copies.size()).forEach(copy -> pending.addKey(copy.key()));
+      backlog.recordCapture(true, !pass.admitted.isEmpty(), host.nanoTime());
+      return;
+    }
     if (postponed.count() > 0) {
       return;
     }
@@ -156,7 +178,7 @@ final class IndexUpdater {
     }
     Capture capture =
         admitted.isEmpty()
-            ? smallCapture(machine)
+            ? smallCapture(machine, PASS_KEYS)
             : new Capture(machine, definition, SEARCH_PASS_KEYS, memory.captureBytes());
     while (pending.keyCount() > 0 && !capture.isFull()) {
       capture.add(pending.takeKey());
@@ -174,7 +196,7 @@ final class IndexUpdater {
     return new Pass(capture, admitted, served, stored);
   }
 
-  private Capture smallCapture(ShardStateMachine machine) {
-    return new Capture(machine, definition, PASS_KEYS, Math.min(PASS_BYTES, memory.captureBytes()));
+  private Capture smallCapture(ShardStateMachine machine, int keys) {
+    return new Capture(machine, definition, keys, Math.min(PASS_BYTES, memory.captureBytes()));
   }
 }

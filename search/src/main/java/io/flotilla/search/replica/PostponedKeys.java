@@ -21,7 +21,18 @@ final class PostponedKeys {
   /** Searches wait this long for a key, in which other large documents release their memory. */
   private static final long WAIT_NANOS = 3_000_000_000L;
 
-  private record Shortage(long neededBytes, long sinceNanos) {}
+  /** After this time, an attempt needs only the memory at which the last one ended. */
+  private static final long RETRY_NANOS = 10_000_000_000L;
+
+  private record Shortage(
+      long neededBytes, long sinceNanos, long attemptNanos, boolean isRepeated) {
+    /** An attempt ends at the first shortage, so a repeated one waits for a quarter more. */
+    long awaitedBytes(long nowNanos) {
+      return !isRepeated || nowNanos - attemptNanos >= RETRY_NANOS
+          ? neededBytes
+          : Math.max(neededBytes, neededBytes + neededBytes / 4);
+    }
+  }
 
   private final Map<ByteBuffer, Shortage> keys = new HashMap<>(0);
   private volatile int count;
@@ -31,13 +42,11 @@ final class PostponedKeys {
     return count;
   }
 
-  /** An attempt ends at the first shortage, so a repeated one raises the estimate by a quarter. */
   void add(byte[] key, long neededBytes, long nowNanos) {
     keys.merge(
         ByteBuffer.wrap(key),
-        new Shortage(neededBytes, nowNanos),
-        (first, latest) ->
-            new Shortage(Math.max(neededBytes, neededBytes + neededBytes / 4), first.sinceNanos));
+        new Shortage(neededBytes, nowNanos, nowNanos, false),
+        (first, latest) -> new Shortage(neededBytes, first.sinceNanos, nowNanos, true));
     count = keys.size();
   }
 
@@ -55,9 +64,9 @@ final class PostponedKeys {
   }
 
   /** Makes the keys dirty for which there is memory now. */
-  void retry(IndexResources resources, PendingChanges pending) {
+  void retry(IndexResources resources, PendingChanges pending, long nowNanos) {
     keys.forEach((key, shortage) -> {
-      if (resources.canReserve(shortage.neededBytes)) {
+      if (resources.canReserve(shortage.awaitedBytes(nowNanos))) {
         pending.addKey(key.array());
       }
     });

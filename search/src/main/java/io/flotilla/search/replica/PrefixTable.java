@@ -16,23 +16,32 @@ final class PrefixTable {
 
   PrefixTable(Collection<ReplicaIndex> indexes) {
     for (ReplicaIndex index : indexes) {
-      for (byte[] prefix : index.definition.prefixes()) {
-        byPrefix.computeIfAbsent(prefix, absent -> new ArrayList<>(1)).add(index);
+      byte[] last = null;
+      for (byte[] prefix :
+          index.definition.prefixes().stream().sorted(Arrays::compareUnsigned).toList()) {
+        if (last == null || !startsWith(prefix, last)) {
+          byPrefix.computeIfAbsent(prefix, absent -> new ArrayList<>(1)).add(index);
+          last = prefix;
+        }
       }
     }
   }
 
-  /** Visits an index once for each of its prefixes that matches. */
+  private static boolean startsWith(byte[] key, byte[] prefix) {
+    int common = Arrays.mismatch(prefix, key);
+    return common < 0 || common == prefix.length;
+  }
+
+  /** Visits each index once that has a prefix of the key. */
   void forEach(byte[] key, Consumer<ReplicaIndex> visitor) {
     Map.Entry<byte[], List<ReplicaIndex>> entry = byPrefix.floorEntry(key);
     while (entry != null) {
       byte[] prefix = entry.getKey();
-      int common = Arrays.mismatch(prefix, key);
-      if (common < 0 || common == prefix.length) {
+      if (startsWith(key, prefix)) {
         entry.getValue().forEach(visitor);
         entry = byPrefix.lowerEntry(prefix);
       } else {
-        entry = byPrefix.floorEntry(Arrays.copyOf(key, common));
+        entry = byPrefix.floorEntry(Arrays.copyOf(key, Arrays.mismatch(prefix, key)));
       }
     }
   }

@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.search.index.IndexStats;
 import io.flotilla.search.index.LuceneIndex;
 import io.flotilla.search.replica.Due.Urgency;
+import io.flotilla.search.replica.IndexScheduler.Lane;
 import io.flotilla.search.replica.IndexState.Building;
 import io.flotilla.search.replica.IndexState.Closed;
 import io.flotilla.search.replica.IndexState.Failed;
@@ -47,6 +48,9 @@ public final class ReplicaIndex {
 
   /** How often postponed keys check for memory. */
   private static final long MEMORY_RECHECK_NANOS = 100_000_000;
+
+  /** Puts a reconciliation that a search waits for ahead of the other queued ones. */
+  private static final long AWAITED_HEAD_START_NANOS = 86_400 * SECOND_NANOS;
 
   /** What happens to the files when the index closes. */
   enum Ending {
@@ -175,7 +179,7 @@ public final class ReplicaIndex {
   void close(Ending how) {
     ending = how;
     failRequests(new CancellationException());
-    schedule(Urgency.QUEUED, 0);
+    schedule(Urgency.BACKLOG, 0);
   }
 
   boolean isClosed() {
@@ -187,6 +191,11 @@ public final class ReplicaIndex {
     return lucene != null;
   }
 
+  /** Whether it has dirty slots and has not failed. Only the thread that has claimed it may ask. */
+  boolean needsReconciliation() {
+    return !isClosed() && !(state instanceof Failed) && updater.hasDirtySlots();
+  }
+
   private void schedule(Urgency urgency, long delayNanos) {
     if (!isClosed()) {
       scheduler.schedule(this, new Due(urgency, host.nanoTime() + delayNanos));
@@ -194,10 +203,10 @@ public final class ReplicaIndex {
   }
 
   /** Does a bounded amount of work, and schedules the next step if there is more. */
-  void step() {
+  void step(Lane lane) {
     if (ending == null
         && !(state instanceof Failed old && host.nanoTime() - old.retryAtNanos() < 0)) {
-      runOrFail(this::work);
+      runOrFail(() -> work(lane));
     }
     Ending how = ending;
     if (how != null) {
@@ -251,14 +260,23 @@ public final class ReplicaIndex {
     }
   }
 
-  private void work() throws IOException {
+  private void work(Lane lane) throws IOException {
     IOException unreadable = readFailure;
     if (unreadable != null && (isOpen() || evicted != null)) {
       throw unreadable;
     }
-    updater.postponed.retry(scheduler.resources, pending);
+    synchronized (this) {
+      if (state instanceof Failed failed) {
+        state = new Building(IndexState.EMPTY, 0, failed.error());
+      }
+    }
+    updater.postponed.retry(scheduler.resources, pending, host.nanoTime());
+    requests.removeIf(each -> each.result.isDone());
     boolean hasChanges = pending.keyCount() > 0;
-    if (hasChanges || needsMaintenance || !requests.isEmpty() || updater.hasDirtySlots()) {
+    if (lane == Lane.BACKGROUND && mayReconcile()) {
+      reconcile(open());
+    }
+    if ((isOpen() || evicted != null) && (hasChanges || needsMaintenance || !requests.isEmpty())) {
       update(open(), hasChanges);
     }
     CommandException incomplete = updater.postponed.error(host.nanoTime());
@@ -266,6 +284,10 @@ public final class ReplicaIndex {
       failRequests(incomplete);
     }
     scheduleNext();
+  }
+
+  private boolean mayReconcile() {
+    return updater.hasDirtySlots() && scheduler.admitReconciliation(this, !requests.isEmpty());
   }
 
   private LuceneIndex open() throws IOException {
@@ -287,9 +309,6 @@ public final class ReplicaIndex {
   private void update(LuceneIndex open, boolean hasChanges) throws IOException {
     if (state instanceof Ready) {
       builtBytes = open.stats().fileBytes();
-    }
-    if (updater.hasDirtySlots()) {
-      reconcile(open);
     }
     if (hasChanges || !requests.isEmpty()) {
       updater.update(open, List.copyOf(requests));
@@ -338,10 +357,13 @@ public final class ReplicaIndex {
   /** A search that waits for a reconciliation leaves the threads for searches to other indexes. */
   private void scheduleNext() {
     boolean isBatchDue = backlog.isBatchDue(pending.keyCount());
-    if (updater.hasDirtySlots()) {
+    if (mayReconcile()) {
       schedule(Urgency.BACKLOG, 0);
-    } else if (!requests.isEmpty() && updater.postponed.count() == 0) {
-      schedule(Urgency.SEARCH, pending.keyCount() > 0 ? 0 : RECHECK_NANOS);
+    } else if (updater.hasDirtySlots()) {
+      schedule(Urgency.QUEUED, requests.isEmpty() ? 0 : -AWAITED_HEAD_START_NANOS);
+    } else if (!requests.isEmpty()) {
+      long recheckNanos = updater.postponed.count() > 0 ? MEMORY_RECHECK_NANOS : RECHECK_NANOS;
+      schedule(Urgency.SEARCH, pending.keyCount() > 0 ? 0 : recheckNanos);
     } else if (isBatchDue) {
       schedule(Urgency.BACKLOG, 0);
     } else if (pending.keyCount() > 0) {

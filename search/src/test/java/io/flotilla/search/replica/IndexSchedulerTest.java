@@ -12,6 +12,7 @@ import io.flotilla.statemachine.coordinator.DisturbedCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -35,12 +36,16 @@ final class IndexSchedulerTest {
 
   IndexSchedulerTest(@TempDir Path root) {
     replica = new SimulatedReplica(cluster, 2, root, 64 << 20, 1);
+    replica.indexer.define(indexes(FIRST, END));
+    replica.settle();
+  }
+
+  private static Map<Long, IndexDefinition> indexes(long first, long end) {
     Map<Long, IndexDefinition> definitions = new HashMap<>();
-    for (long id = FIRST; id < END; id++) {
+    for (long id = first; id < end; id++) {
       definitions.put(id, SimulatedReplica.define("PREFIX 1 " + id + ": SCHEMA t TAG n NUMERIC"));
     }
-    replica.indexer.define(definitions);
-    replica.settle();
+    return definitions;
   }
 
   @AfterEach
@@ -107,6 +112,58 @@ final class IndexSchedulerTest {
     cluster.run("EVAL \"redis.call('FLUSHDB')\" 1 {a}");
     replica.settle();
     assertThat(search(FIRST)).isEmpty();
+  }
+
+  @Test
+  void searchesStartALimitedNumberOfBuildsAndRunNone() {
+    write(FIRST, 9000);
+    replica.indexer.define(indexes(END, END + 80));
+    List<CompletableFuture<ShardView>> views =
+        LongStream.range(END, END + 80).mapToObj(id -> replica.request(id, SlotSet.ALL)).toList();
+    while (replica.scheduler.runStep(Lane.SEARCHES)) {
+      assertThat(building(END, END + 80)).isZero();
+    }
+
+    long most = 0;
+    while (!views.stream().allMatch(CompletableFuture::isDone)) {
+      replica.step();
+      most = Math.max(most, building(END, END + 80));
+    }
+    assertThat(most).isEqualTo(64);
+    views.forEach(view -> view.resultNow().close());
+  }
+
+  @Test
+  void indexesAreBuiltAndDeletedWhileOthersHaveABacklog() {
+    Map<Long, IndexDefinition> definitions = indexes(FIRST + 1, END + 1);
+    LongStream.range(FIRST + 1, FIRST + 13).forEach(id -> write(id, 70));
+    replica.indexer.define(definitions);
+
+    for (int steps = 0; steps < 40; steps++) {
+      LongStream.range(FIRST + 1, FIRST + 13).forEach(id -> write(id, 70));
+      replica.step();
+    }
+
+    assertThat(replica.index(END).status().isRestoring()).isFalse();
+    assertThat(replica.directory.resolve(Long.toString(FIRST))).doesNotExist();
+  }
+
+  private long building(long first, long end) {
+    return LongStream.range(first, end)
+        .mapToObj(replica::index)
+        .filter(index -> index.isOpen() && index.status().isRestoring())
+        .count();
+  }
+
+  @Test
+  void repeatedPrefixesReportAKeyOnce() {
+    replica.indexer.define(
+        Map.of(END, SimulatedReplica.define("PREFIX 4 ab a b a SCHEMA n NUMERIC")));
+    List<ReplicaIndex> visited = new ArrayList<>();
+
+    new PrefixTable(List.of(replica.index(END))).forEach(Ascii.bytes("abc"), visited::add);
+
+    assertThat(visited).hasSize(1);
   }
 
   @Test

@@ -12,6 +12,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -218,6 +219,55 @@ final class ShardIndexerTest {
     assertThat(request().exceptionNow()).hasMessageStartingWith("OOM");
   }
 
+  @Test
+  void documentIsRetriedAlthoughItsEstimateExceedsTheMemory() {
+    replica.freeBytes = 0;
+    writeMany(1, "'HSET', 'd:{a}1', 'n', 2, 'other', string.rep('x', 2^21)");
+    replica.settle();
+    writeMany(1, "'HSET', 'd:{a}1', 'n', 3");
+    replica.settle();
+
+    replica.freeBytes = 11 << 20;
+    replica.nanos += TimeUnit.SECONDS.toNanos(10);
+
+    assertThat(keysOf(request())).containsExactly("d:{a}1");
+  }
+
+  @Test
+  void searchThatWaitsForMemoryNeedsNoBackgroundStep() {
+    replica.freeBytes = 0;
+    writeMany(1, "'HSET', 'd:{a}1', 'other', string.rep('x', 2^21)");
+    CompletableFuture<ShardView> view = request();
+    replica.freeBytes = 64 << 20;
+    replica.nanos += TimeUnit.SECONDS.toNanos(1);
+
+    replica.scheduler.runStep(Lane.SEARCHES);
+
+    view.resultNow().close();
+  }
+
+  @Test
+  void costlyDocumentsAreIndexedInShortSteps() {
+    writeMany(400, "'HSET', 'd:{a}' .. i, 'n', -i");
+    replica.documentNanos = TimeUnit.MILLISECONDS.toNanos(100);
+    assertThat(longestStepUntilASearchIsServed()).isLessThan(Duration.ofSeconds(2));
+
+    replica.restart();
+    assertThat(longestStepUntilASearchIsServed()).as("build").isLessThan(Duration.ofSeconds(2));
+  }
+
+  private Duration longestStepUntilASearchIsServed() {
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+    long longestNanos = 0;
+    while (!view.isDone()) {
+      long startNanos = replica.nanos;
+      replica.step();
+      longestNanos = Math.max(longestNanos, replica.nanos - startNanos);
+    }
+    assertThat(keysOf(view)).hasSize(400);
+    return Duration.ofNanos(longestNanos);
+  }
+
   @ParameterizedTest
   @ValueSource(strings = {"DEL d:{a}2", "HDEL d:{a}2 other", "FLUSHDB"})
   void searchContinuesOnceTheLargeValueIsGone(String deletion) {
@@ -227,6 +277,7 @@ final class ShardIndexerTest {
     CompletableFuture<ShardView> view = request();
     assertThat(view).isNotDone();
     writeMany(1, "'" + deletion.replace(" ", "', '") + "'");
+    replica.nanos += TimeUnit.SECONDS.toNanos(1);
     assertThat(keysOf(view)).doesNotContain("d:{a}2");
   }
 

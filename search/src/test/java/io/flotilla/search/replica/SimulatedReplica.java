@@ -52,6 +52,9 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   /** The duration of a task on the shard loop. */
   long captureNanos;
 
+  /** The duration of indexing a document. */
+  long documentNanos;
+
   long usedBytes;
   final IndexScheduler scheduler;
 
@@ -79,6 +82,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
         () -> bytes,
         delta -> usedBytes += delta,
         () -> {
+          nanos += documentNanos; // Each document opens a lease.
           AtomicLong held = new AtomicLong();
           return new IndexingHeap.Lease(more -> held.addAndGet(more) <= freeBytes, () -> {});
         });
