@@ -1,10 +1,13 @@
 package io.flotilla.chaos.clients;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.junit.jupiter.api.Assumptions.abort;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.chaos.cluster.ProcessCluster;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.launch.Launcher;
+import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -18,7 +21,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Runs unmodified libraries that need search against three shards. Each has its own process and
- * dependencies, because they need different versions of Jedis and node-redis.
+ * dependencies, because they need different versions of Jedis, node-redis and redis-py.
  */
 @Tag("cluster")
 @Tag("soak")
@@ -58,6 +61,22 @@ final class SearchLibrariesTest {
         LANGCHAIN_CORE,
         "@langchain/langgraph@1.7.5",
         "@langchain/langgraph-checkpoint-redis@1.0.11");
+  }
+
+  @ParameterizedTest(name = "{1}")
+  @CsvSource({
+    "with_redis_py.py, redis-py=7.4.0",
+    "with_redisvl.py, redisvl=0.16.0 redis-py=7.1",
+    "with_redis_om.py, redis-om=0.3.5 pydantic=2.11"
+  })
+  void pythonLibraryFindsDocuments(String application, String packages, @TempDir Path directory)
+      throws Exception {
+    assertPasses(
+        directory,
+        installPython(directory, packages).toString(),
+        APPLICATIONS.resolve(application).toString(),
+        "redis://127.0.0.1:" + plainPort(),
+        "redis://127.0.0.1:" + cluster.client(0).getPort());
   }
 
   @ParameterizedTest(name = "{0}")
@@ -104,6 +123,29 @@ final class SearchLibrariesTest {
         application,
         "redis://127.0.0.1:" + plainPort(),
         "redis://127.0.0.1:" + cluster.client(0).getPort());
+  }
+
+  /** Returns an interpreter that has these packages of conda-forge, or skips the test. */
+  private static Path installPython(Path directory, String packages) throws Exception {
+    Path output = directory.resolve("micromamba.out");
+    List<String> command =
+        List.of(
+            ("micromamba create -qy -p ./python -c conda-forge python=3.13 " + packages)
+                .split(" "));
+    Process installer;
+    try {
+      installer = NodeJs.start(command, output);
+    } catch (IOException missing) {
+      installer = abort("micromamba is not installed");
+    }
+    try {
+      assumeTrue(
+          NodeJs.succeeds(installer),
+          "micromamba cannot get " + packages + ": " + Files.readString(output));
+    } finally {
+      installer.destroyForcibly();
+    }
+    return directory.resolve("python/bin/python");
   }
 
   private int plainPort() {
