@@ -66,6 +66,7 @@ final class SearchCases {
       FT.SEARCH i =neighbors PARAMS 2 q 000@000@ LIMIT 0 10000 DIALECT 2
       FT.CREATE other =fields
       FT.CURSOR READ i 1 COUNT 1000000
+      FT.ALTER i SCHEMA ADD t AS added TAG
       FT.ALIASADD alias i
       FT.ALIASUPDATE alias i
       FT.ALIASDEL existing
