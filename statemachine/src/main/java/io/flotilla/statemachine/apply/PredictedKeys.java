@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.apply;
 
+import static java.util.stream.Collectors.toSet;
+
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
@@ -9,6 +11,11 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Operation;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -30,8 +37,13 @@ public final class PredictedKeys implements AutoCloseable {
   private long bytes;
   private long steps;
 
-  /** The part of the large values that is still shared with their originals. */
-  private long sharedBytes;
+  /** Only for the keys that may have a large value. */
+  private final Map<DatabaseKey, Shared> shared = new TreeMap<>();
+
+  /** The part of some keys' values that is still shared with their originals. */
+  private static final class Shared {
+    long bytes;
+  }
 
   PredictedKeys(WriteContext context, long maxSteps) {
     this.maxSteps = maxSteps;
@@ -50,7 +62,10 @@ public final class PredictedKeys implements AutoCloseable {
     Value value = copy.value();
     bytes += ScratchKeys.bytesOf(key, value);
     if (value != null) {
-      sharedBytes += Math.max(0, value.footprint() - CopyCosts.initialBytes(value));
+      if (CopyCosts.isShared(value)) {
+        shared.computeIfAbsent(key, absent -> new Shared()).bytes +=
+            Math.max(0, value.footprint() - CopyCosts.initialBytes(value));
+      }
       databases.at(key.database()).restore(key.key(), value, copy.expiresAtMillis(), 0);
     }
   }
@@ -70,27 +85,47 @@ public final class PredictedKeys implements AutoCloseable {
     return steps;
   }
 
-  /** Whether all of the copies could be changed within this much memory. */
-  public boolean fitUnshared(long maxBytes) {
-    return bytes + sharedBytes <= maxBytes;
+  /** Whether all of the values of a write could be changed within this much memory. */
+  public boolean fitUnshared(List<DatabaseKey> written, long maxBytes) {
+    return bytes + sharedBy(written).bytes <= maxBytes;
+  }
+
+  /** A write may move a value between its keys, so they have one count from then on. */
+  private Shared sharedBy(List<DatabaseKey> written) {
+    Set<Shared> parts = written.stream().map(shared::get).filter(Objects::nonNull).collect(toSet());
+    Shared joined = parts.size() == 1 ? parts.iterator().next() : new Shared();
+    if (parts.size() > 1) {
+      parts.forEach(part -> joined.bytes += part.bytes);
+      shared.replaceAll((key, part) -> parts.contains(part) ? joined : part);
+    }
+    if (!parts.isEmpty()) {
+      written.forEach(key -> shared.put(key, joined));
+    }
+    return joined;
   }
 
   /**
    * Runs a call on keys that were added. Returns null if it exceeds a limit, which may leave them
    * changed.
    */
-  public @Nullable Reply run(Command command, Operation.Call call, long timeMillis, long maxBytes) {
+  public @Nullable Reply run(
+      Command command,
+      List<DatabaseKey> used,
+      Operation.Call call,
+      long timeMillis,
+      long maxBytes) {
     Meter meter = context.meter();
+    Shared written = command.writes() ? sharedBy(used) : new Shared();
     // Without a write, no later call on its keys could be predicted.
-    long writeSteps = fitUnshared(maxBytes) ? maxSteps : (maxBytes - bytes) / COPIED_BYTES_PER_STEP;
+    long writeSteps =
+        bytes + written.bytes <= maxBytes ? maxSteps : (maxBytes - bytes) / COPIED_BYTES_PER_STEP;
     long limit = Math.max(MAX_READ_STEPS, command.writes() ? Math.min(writeSteps, maxSteps) : 0);
     meter.beginItem(new Meter.Limits(maxBytes, maxBytes, maxBytes, limit), true);
     databases.beginWrite(timeMillis, 0);
     Reply reply = DirectCalls.run(context, command, call);
-    long unshared =
-        command.writes() ? Math.min(sharedBytes, meter.usedSteps() * COPIED_BYTES_PER_STEP) : 0;
+    long unshared = Math.min(written.bytes, meter.usedSteps() * COPIED_BYTES_PER_STEP);
     steps += meter.usedSteps();
-    sharedBytes -= unshared;
+    written.bytes -= unshared;
     bytes += unshared + Math.max(0, meter.grownBytes());
     return meter.hasRejected() || meter.stepsLeft() <= 0 ? null : reply;
   }

@@ -88,9 +88,11 @@ final class Predictor implements AutoCloseable {
       canRun = canRun && isCurrent.computeIfAbsent(key, unused -> load(owner, key));
     }
     Reply reply =
-        canRun ? copies.run(command, call, attempt.time.millis(), shards.memoryBytes()) : null;
+        canRun
+            ? copies.run(command, keys, call, attempt.time.millis(), shards.memoryBytes())
+            : null;
     if (reply == null && command.writes()) {
-      hasStoppedForMemory |= canRun && !copies.fitUnshared(shards.memoryBytes());
+      hasStoppedForMemory |= canRun && !copies.fitUnshared(keys, shards.memoryBytes());
       keys.forEach(key -> isCurrent.put(key, false));
     }
     return reply;

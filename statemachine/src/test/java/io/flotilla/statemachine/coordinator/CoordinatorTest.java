@@ -341,6 +341,25 @@ final class CoordinatorTest extends ClusterScenarios {
     assertThat(run("MGET a a a a a a a b")).startsWith("-OOM");
   }
 
+  /** A job queue's scripts add to one ever larger set, and otherwise write to small keys. */
+  @ParameterizedTest
+  @CsvSource({"b, false", "a, true"})
+  void onlyWritesToALargeValueCountAsCopyingIt(String written, boolean needsFullMemory) {
+    cluster.smallMemoryBytes = 200_000;
+    IntStream.range(0, 10_000).forEach(i -> cluster.ownerOf("a").run("ZADD a 1 member-" + i));
+
+    SimulatedClient client =
+        cluster.start(
+            ("EVAL \"redis.call('ZADD','a',2,'new') "
+                    + "for i=1,100 do redis.call('ZADD','%s',i,'member-1') end "
+                    + "return redis.call('INCR','{b}undeclared')\" 2 a b")
+                .formatted(written));
+    cluster.deliverAll();
+
+    assertThat(shown(client.reply())).isEqualTo("1");
+    assertThat(client.hasFullMemory()).isEqualTo(needsFullMemory);
+  }
+
   @Test
   void numberOfKeysIsBoundedByMemory() {
     cluster.smallMemoryBytes = 1000;
