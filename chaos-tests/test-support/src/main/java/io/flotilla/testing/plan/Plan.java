@@ -7,8 +7,10 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.Comparator;
 import java.util.DoubleSummaryStatistics;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
@@ -126,15 +128,20 @@ final class Plan {
         .forEachOrdered(this::placeInShare);
   }
 
-  /** Gives bin/test the shortest unit test classes. */
+  /** Gives bin/test the shortest unit test class of each module, and then the shortest of all. */
   private void fillTest() {
     select(entry -> entry.tier().equals(Entry.QUICK)).forEach(entry -> move(entry, Entry.NONE));
+    List<Entry> firsts = new ArrayList<>();
+    List<Entry> others = new ArrayList<>();
+    Set<String> modules = new HashSet<>();
     select(entry ->
             entry.job().kind() == Kind.UNIT
                 && (entry.share() > 0 || entry.tier().equals(Entry.NONE)))
         .stream()
         .sorted(SHORTEST_FIRST)
-        .forEachOrdered(entry -> tryMove(entry, Entry.QUICK));
+        .forEachOrdered(entry -> (modules.add(entry.job().module()) ? firsts : others).add(entry));
+    firsts.forEach(entry -> tryMove(entry, Entry.QUICK));
+    others.forEach(entry -> tryMove(entry, Entry.QUICK));
   }
 
   /** Unassigns the shortest jobs of a share, which are the easiest to place, until it fits. */
