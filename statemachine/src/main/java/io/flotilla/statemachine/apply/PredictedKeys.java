@@ -1,7 +1,5 @@
 package io.flotilla.statemachine.apply;
 
-import static java.util.stream.Collectors.toSet;
-
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
@@ -14,7 +12,6 @@ import io.flotilla.statemachine.transactions.Operation;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
@@ -92,8 +89,9 @@ public final class PredictedKeys implements AutoCloseable {
 
   /** A write may move a value between its keys, so they have one count from then on. */
   private Shared sharedBy(List<DatabaseKey> written) {
-    Set<Shared> parts = written.stream().map(shared::get).filter(Objects::nonNull).collect(toSet());
-    Shared joined = parts.size() == 1 ? parts.iterator().next() : new Shared();
+    List<Shared> parts =
+        written.stream().map(shared::get).filter(Objects::nonNull).distinct().toList();
+    Shared joined = parts.size() == 1 ? parts.getFirst() : new Shared();
     if (parts.size() > 1) {
       parts.forEach(part -> joined.bytes += part.bytes);
       shared.replaceAll((key, part) -> parts.contains(part) ? joined : part);
