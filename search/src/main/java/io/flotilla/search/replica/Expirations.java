@@ -7,6 +7,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.StoredValues;
+import io.flotilla.statemachine.keyspace.StoredValues.Position;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -31,7 +32,7 @@ final class Expirations {
   /** With more expired keys in the index than this, a search waits for the sweep. */
   private static final int MAX_DUE_KEYS = 8192;
 
-  /** A pass on the shard loop ends with the slot in which it has visited so many keys. */
+  /** A pass on the shard loop visits about so many keys. */
   private static final int PASS_KEYS = 32_768;
 
   private static final long HORIZON_MILLIS = 2000;
@@ -54,7 +55,7 @@ final class Expirations {
   /** The served slots when the scan began. It skips the slots that are being moved. */
   private SlotSet scanned = SlotSet.NONE;
 
-  private int nextSlot;
+  private Position next = Position.START;
 
   /** When a search may check again whether the sweep has left few enough keys. */
   private long recheckAtNanos;
@@ -122,21 +123,18 @@ final class Expirations {
       clear();
       horizonMillis = millis + HORIZON_MILLIS;
       scanned = served;
-      nextSlot = 0;
+      next = Position.START;
     }
-    for (int visits = 0; nextSlot < HashSlot.COUNT && visits < PASS_KEYS; nextSlot++) {
-      if (served.has(nextSlot)) {
-        visits +=
-            machine
-                .storedValues()
-                .forEachDue(nextSlot, definition.dataType(), horizonMillis, this::addIfCovered);
-      }
-    }
+    next =
+        machine
+            .storedValues()
+            .forEachDue(
+                served, next, PASS_KEYS, definition.dataType(), horizonMillis, this::addIfCovered);
     if (horizonMillis < millis) {
       recheckAtNanos = host.nanoTime() + ReplicaIndex.BATCH_NANOS;
       return false;
     }
-    return nextSlot == HashSlot.COUNT;
+    return next.equals(Position.END);
   }
 
   @SuppressWarnings("ByteBufferBackingArray") // Each key wraps a whole array.

@@ -3,9 +3,9 @@ package io.flotilla.search.replica;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
 import java.nio.ByteBuffer;
-import java.util.BitSet;
 import java.util.LinkedHashSet;
 import java.util.SequencedSet;
+import java.util.stream.IntStream;
 
 /**
  * The keys and slots in which an index may differ from the keyspace. A key that exceeds the memory
@@ -26,8 +26,7 @@ final class PendingChanges {
   private final IndexerMemory memory;
   private SequencedSet<ByteBuffer> keys = new LinkedHashSet<>();
   private boolean hasGrown;
-  private BitSet slots = new BitSet(0);
-  private boolean allSlots = true;
+  private SlotSet slots = SlotSet.ALL;
   private long keyBytes;
   private volatile int keyCount;
   private volatile boolean overflowed;
@@ -38,7 +37,7 @@ final class PendingChanges {
 
   /** Returns the new number of dirty keys, {@link #OVERFLOW}, or 0 if the key was dirty. */
   synchronized int addKey(byte[] key) {
-    if (allSlots || (!slots.isEmpty() && slots.get(HashSlot.of(key)))) {
+    if (!slots.isEmpty() && slots.has(HashSlot.of(key))) {
       return 0;
     }
     ByteBuffer name = ByteBuffer.wrap(key);
@@ -47,7 +46,7 @@ final class PendingChanges {
     }
     if (!memory.hasRoomForDirtyKeys(keyBytes)) {
       overflowed = true;
-      slots.set(HashSlot.of(key));
+      addSlots(SlotSet.of(IntStream.of(HashSlot.of(key))));
       return OVERFLOW;
     }
     keys.add(name);
@@ -56,18 +55,16 @@ final class PendingChanges {
     return keyCount;
   }
 
-  /** Returns whether it is the first dirty slot. */
-  synchronized boolean addSlot(int slot) {
-    boolean isFirst = !allSlots && slots.isEmpty();
-    if (!allSlots) {
-      slots.set(slot);
-    }
+  /** Returns whether they are the first dirty slots. */
+  synchronized boolean addSlots(SlotSet added) {
+    boolean isFirst = slots.isEmpty();
+    slots = isFirst ? added : slots.union(added);
     return isFirst;
   }
 
-  /** Makes everything dirty, which takes no memory until {@link #takeSlots}. */
+  /** Makes everything dirty. */
   synchronized void addAll() {
-    allSlots = true;
+    slots = SlotSet.ALL;
     while (!keys.isEmpty()) {
       takeKey();
     }
@@ -85,17 +82,13 @@ final class PendingChanges {
   }
 
   synchronized SlotSet takeSlots() {
-    SlotSet taken = slots();
-    slots = new BitSet(0);
-    allSlots = false;
+    SlotSet taken = slots;
+    slots = SlotSet.NONE;
     return taken;
   }
 
   synchronized SlotSet slots() {
-    if (allSlots) {
-      return SlotSet.ALL;
-    }
-    return slots.isEmpty() ? SlotSet.NONE : SlotSet.of(slots.toLongArray());
+    return slots;
   }
 
   int keyCount() {
@@ -116,7 +109,7 @@ final class PendingChanges {
 
   /** Records that the slots from {@link #takeSlots} are no longer dirty. */
   synchronized void onReconciled() {
-    if (!allSlots && slots.isEmpty()) {
+    if (slots.isEmpty()) {
       overflowed = false;
     }
   }

@@ -158,8 +158,8 @@ public final class ReplicaIndex {
     }
   }
 
-  void cleared(int slot) {
-    if (pending.addSlot(slot)) {
+  void cleared(SlotSet slots) {
+    if (pending.addSlots(slots)) {
       schedule(Urgency.QUEUED, 0);
     }
   }

@@ -4,6 +4,7 @@ import static java.util.Objects.requireNonNull;
 
 import io.flotilla.search.replica.ReplicaIndex.Ending;
 import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.ImportKeys;
 import io.flotilla.statemachine.keyspace.StoredValues;
@@ -163,8 +164,8 @@ public final class ShardIndexer {
     }
 
     @Override
-    public void cleared(int slot) {
-      byId.values().forEach(each -> each.cleared(slot));
+    public void cleared(SlotSet slots) {
+      byId.values().forEach(each -> each.cleared(slots));
     }
 
     @Override

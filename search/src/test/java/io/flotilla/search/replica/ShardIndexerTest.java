@@ -6,6 +6,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.search.replica.IndexScheduler.Lane;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.coordinator.DisturbedCluster;
+import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.keyspace.StoredValues;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayInputStream;
@@ -20,6 +22,7 @@ import java.util.Random;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -158,6 +161,23 @@ final class ShardIndexerTest {
   }
 
   @Test
+  void dueKeysOfOneSlotAreListedInSeveralTasks() {
+    writeMany(70_000, "'SET', 'x:{a}' .. i, 1, 'PX', 10");
+    writeMany(200, "'HSETEX', 'd:{a}x' .. i, 'PX', 10, 'FIELDS', 1, 'n', i");
+    assertThat(keysOf(request())).hasSize(201);
+    cluster.advance(11);
+    cluster.apply(replica.shard, new LogEntry.Advance(cluster.nowMillis()));
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+
+    replica.step();
+    replica.step();
+
+    assertThat(view).isNotDone();
+    replica.step();
+    assertThat(keysOf(view)).containsExactly("d:{a}1");
+  }
+
+  @Test
   void keysThatExpireAfterASearchAreMissingFromTheNextOnes() {
     cluster.run("PEXPIRE d:{a}1 5");
     for (String keyAndTtl : List.of("soon 100", "persisted 100", "shortened 5000", "late 5000")) {
@@ -289,6 +309,30 @@ final class ShardIndexerTest {
     assertThat(keysOf(replica.request(id, SlotSet.ALL))).containsExactly("d:{a}1");
     cluster.run("RENAME flotilla:import:5e:{0} large{0}");
     assertThat(keysOf(replica.request(id, SlotSet.ALL))).containsExactly("d:{a}1", "large{0}");
+  }
+
+  @Test
+  void flushReportsAllSlotsInOneCall() {
+    IntStream.range(0, 100).forEach(i -> cluster.run("SET k" + i + " 1"));
+    List<SlotSet> calls = new ArrayList<>();
+    StoredValues.Listener listener =
+        new StoredValues.Listener() {
+          @Override
+          public void changed(byte[] key, DataType<?> type) {}
+
+          @Override
+          public void cleared(SlotSet slots) {
+            calls.add(slots);
+          }
+
+          @Override
+          public void replaced() {}
+        };
+    cluster.leader(2).storedValues().listen(listener);
+
+    writeMany(1, "'FLUSHDB'");
+
+    assertThat(calls).singleElement().matches(slots -> slots.size() > 10);
   }
 
   @Test

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.BitSet;
 import java.util.DoubleSummaryStatistics;
 import java.util.List;
 import java.util.function.Consumer;
@@ -78,6 +79,9 @@ public final class Keyspace {
 
   /** One bit per slot that has a table, so that empty slots can be skipped quickly. */
   private final long[] occupied = new long[HashSlot.COUNT / Long.SIZE];
+
+  /** The slots that the running operation has emptied, which the listener receives in one call. */
+  private final BitSet vacated = new BitSet(0);
 
   private long[] lastDeletions = ZEROS;
   private final SlotExpiryIndex expiryIndex = new SlotExpiryIndex();
@@ -650,6 +654,7 @@ public final class Keyspace {
         clearSlot(slot);
       }
     }
+    reportVacated();
     shared.events.cleared();
   }
 
@@ -660,6 +665,7 @@ public final class Keyspace {
       count(table(slot), false);
       vacate(slot);
     }
+    reportVacated();
   }
 
   private void addTombstones(SlotTable table) {
@@ -742,6 +748,7 @@ public final class Keyspace {
   /** Drops the keys of the hidden slots without events, and unhides the slots. */
   public void dropHidden() {
     tablesOf(hidden).forEach(table -> vacate(table.slot));
+    reportVacated();
     hide(SlotSet.NONE);
   }
 
@@ -1203,9 +1210,17 @@ public final class Keyspace {
     }
   }
 
+  private void reportVacated() {
+    if (shared.storeListener != null && !vacated.isEmpty()) {
+      shared.storeListener.cleared(SlotSet.of(vacated.toLongArray()));
+    }
+    vacated.clear();
+  }
+
+  /** If the slot has keys, {@link #reportVacated} must follow. */
   private void vacate(int slot) {
     if (shared.storeListener != null && database == Databases.FIRST && table(slot).size > 0) {
-      shared.storeListener.cleared(slot);
+      vacated.set(slot);
     }
     walks.dropped(table(slot));
     tables[slot] = null;

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.Value;
@@ -21,8 +23,8 @@ public final class StoredValues {
     /** Called when a key gains or loses a value of this type, or that value or its TTL changes. */
     void changed(byte[] key, DataType<?> type);
 
-    /** Called when all keys of a slot are deleted. */
-    void cleared(int slot);
+    /** Called when all keys of these slots are deleted. */
+    void cleared(SlotSet slots);
 
     /** Called when all keys are replaced. */
     void replaced();
@@ -43,6 +45,12 @@ public final class StoredValues {
       }
       return value == null || value.isEmpty() ? null : value;
     }
+  }
+
+  /** Where a scan of the slots continues. Keys may change in between. */
+  public record Position(int slot, long hash) {
+    public static final Position START = new Position(0, 0);
+    public static final Position END = new Position(HashSlot.COUNT, 0);
   }
 
   private @Nullable Listener listener;
@@ -112,31 +120,42 @@ public final class StoredValues {
   }
 
   /**
-   * Visits a slot's keys of one type that are due by this time, with their due times.
+   * Visits the keys of one type that are due by this time, with their due times. A key may be
+   * visited again by the next call.
    *
-   * @return the number of due keys of all types
+   * @param maxWork about how many ranges and due keys of any type it may pass
    */
-  public int forEachDue(int slot, DataType<?> type, long millis, ObjLongConsumer<byte[]> visitor) {
-    SlotTable table = keyspace().maybeTable(slot);
-    if (table == null || table.expiry == null || table.expiry.expiresAtMillis() > millis) {
-      return 0;
-    }
-    int[] count = {0};
-    table.expiry.heap.due(
-        millis,
-        Integer.MAX_VALUE,
-        range -> {
-          for (int i = 0; i < range.size; i++) {
-            if (orMax(range.dueMillis(i)) <= millis) {
-              count[0]++;
-              KeyEntry entry = range.at(i);
-              if (entry.type().equals(type)) {
-                visitor.accept(entry.key(), range.dueMillis(i));
-              }
+  public Position forEachDue(
+      SlotSet slots,
+      Position from,
+      int maxWork,
+      DataType<?> type,
+      long millis,
+      ObjLongConsumer<byte[]> visitor) {
+    int work = 0;
+    for (int slot = from.slot; slot < HashSlot.COUNT; slot++) {
+      SlotTable table = slots.has(slot) ? keyspace().maybeTable(slot) : null;
+      if (table == null || table.expiry == null || table.expiry.expiresAtMillis() > millis) {
+        continue;
+      }
+      KeyRange range = table.rangeOf(slot == from.slot ? from.hash : 0);
+      for (; range != null; range = table.after(range)) {
+        if (work++ >= maxWork) {
+          return new Position(slot, (long) range.prefix << (Long.SIZE - range.depth));
+        }
+        boolean hasDueKeys = range.expiring > 0 && range.expiresAtMillis() <= millis;
+        for (int i = 0; hasDueKeys && i < range.size; i++) {
+          if (orMax(range.dueMillis(i)) <= millis) {
+            work++;
+            KeyEntry entry = range.at(i);
+            if (entry.type().equals(type)) {
+              visitor.accept(entry.key(), range.dueMillis(i));
             }
           }
-        });
-    return count[0];
+        }
+      }
+    }
+    return Position.END;
   }
 
   private Keyspace keyspace() {
