@@ -6,7 +6,6 @@ import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
 import io.flotilla.search.common.Parts;
 import io.flotilla.search.expression.Datum;
-import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Ranking;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.query.HybridQuery;
@@ -27,14 +26,13 @@ import java.util.function.IntConsumer;
  * The pipeline of FT.HYBRID. Each shard returns its best matches of the text and of the vector. The
  * client's node keeps the best of each, combines their scores, and runs all steps. Immutable.
  */
-public final class Fusion {
+public final class Fusion extends RowPlan {
   /** Approximates Redis's order of insertion if keys are numbered. */
   private static final Comparator<Datum[]> BY_KEY =
       Comparator.<Datum[]>comparingInt(row -> row[Rows.ORDER].text().length())
           .thenComparing(row -> row[Rows.ORDER].text());
 
   private final HybridQuery query;
-  private final Columns columns;
   private final int text;
   private final int vector;
   private final int combined;
@@ -42,16 +40,18 @@ public final class Fusion {
 
   /** The three scores are in consecutive columns. */
   Fusion(HybridQuery query, Columns columns, int firstScore, List<Step> steps) {
+    super(columns);
     this.query = query;
-    this.columns = columns;
     this.text = firstScore;
     this.vector = firstScore + 1;
     this.combined = firstScore + 2;
     this.steps = steps;
   }
 
-  /** Returns a shard's rows, and reports the documents whose content they defer. */
-  public Reply runOnShard(ShardSearch anyOrder, IntConsumer deferred) throws IOException {
+  /** Returns a shard's rows, which always defer their content. */
+  @Override
+  public Reply runOnShard(ShardSearch anyOrder, boolean defers, IntConsumer deferred)
+      throws IOException {
     ShardSearch shard = anyOrder.withShortKeysFirst();
     Ranking best = shard.ranking(query.window(), /* descending= */ true);
     shard.forEach(query.text(), true, hit -> best.offer(hit, Datum.of(hit.score()), 0));
@@ -83,12 +83,7 @@ public final class Fusion {
     return row;
   }
 
-  /** Reads the columns that no step uses. */
-  public Reply content(Hit hit, Budget budget) throws IOException {
-    return columns.content(hit, budget);
-  }
-
-  /** Merges the shards' rows, and runs the steps. */
+  @Override
   public ResultRows merge(List<Reply> parts, Budget budget) {
     List<Datum[]> rows = new ArrayList<>();
     for (int part = 0; part < parts.size(); part++) {

@@ -4,7 +4,6 @@ import io.flotilla.search.common.Budget;
 import io.flotilla.search.common.Page;
 import io.flotilla.search.common.Parts;
 import io.flotilla.search.expression.Datum;
-import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Selection;
 import io.flotilla.search.match.ShardSearch;
 import io.flotilla.statemachine.reply.Reply;
@@ -21,10 +20,9 @@ import org.jspecify.annotations.Nullable;
  * states, and runs the rest. KNN is such a step, because only the nearest of all shards count. A
  * pipeline that has none before its LIMIT or its end gets a sort by key, so that paging is stable.
  */
-public final class Pipeline {
+public final class Pipeline extends RowPlan {
   private final Selection selection;
   private final boolean needsScores;
-  private final Columns columns;
   private final List<Step.PerRow> shardSteps = new ArrayList<>();
   private final Step.Collecting mergedStep;
   private final List<Step> finalSteps;
@@ -35,9 +33,9 @@ public final class Pipeline {
       Columns columns,
       List<Step> parsed,
       @Nullable SortStep nearest) {
+    super(columns);
     this.selection = selection;
     this.needsScores = needsScores;
-    this.columns = columns;
     List<Step> steps = withSortLimits(parsed);
     if (nearest != null) {
       steps.addFirst(nearest);
@@ -75,12 +73,10 @@ public final class Pipeline {
     return next instanceof Step.Limit limit ? limit.page().end() : SortStep.UNLIMITED;
   }
 
-  /**
-   * Returns one shard's number of rows, and its state of the merged step.
-   *
-   * @param deferred receives the documents whose content is left out; null if the rows need it
-   */
-  public Reply runOnShard(ShardSearch shard, @Nullable IntConsumer deferred) throws IOException {
+  /** Returns one shard's number of rows, and its state of the merged step. */
+  @Override
+  public Reply runOnShard(ShardSearch shard, boolean defers, IntConsumer deferred)
+      throws IOException {
     Budget budget = shard.budget();
     Step.State state = mergedStep.start(columns.width(), budget);
     boolean hasContent = columns.hasContent();
@@ -90,7 +86,7 @@ public final class Pipeline {
         needsScores,
         hit -> {
           budget.work(10L * columns.width());
-          Datum[] row = columns.newRow(hit.number(), hasContent && deferred != null);
+          Datum[] row = columns.newRow(hit.number(), hasContent && defers);
           columns.read(hit, row, true);
           for (Step.PerRow step : shardSteps) {
             if (!step.process(row, budget)) {
@@ -98,24 +94,19 @@ public final class Pipeline {
             }
           }
           total[0]++;
-          if (hasContent && deferred == null && state.keeps(row)) {
+          if (hasContent && !defers && state.keeps(row)) {
             columns.read(hit, row, false);
           }
           state.add(row);
         });
     Reply part = Reply.array(Reply.integer(total[0]), Reply.array(state.encode()));
-    if (hasContent && deferred != null) {
+    if (hasContent && defers) {
       state.finish().forEach(row -> deferred.accept(Rows.address(row).number()));
     }
     return part;
   }
 
-  /** Reads the columns that no step uses. */
-  public Reply content(Hit hit, Budget budget) throws IOException {
-    return columns.content(hit, budget);
-  }
-
-  /** Merges the shards' parts, and runs the remaining steps. */
+  @Override
   public ResultRows merge(List<Reply> parts, Budget budget) {
     Step.State merged = mergedStep.start(columns.width(), budget);
     for (int part = 0; part < parts.size(); part++) {

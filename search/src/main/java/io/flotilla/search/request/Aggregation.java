@@ -2,22 +2,16 @@ package io.flotilla.search.request;
 
 import io.flotilla.search.aggregate.Pipeline;
 import io.flotilla.search.aggregate.PipelineParser;
-import io.flotilla.search.aggregate.ResultRows;
 import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.Budget;
-import io.flotilla.search.common.Page;
 import io.flotilla.search.common.SearchErrors;
-import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Scoring;
 import io.flotilla.search.match.Selection;
-import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.query.QueryOptions;
 import io.flotilla.search.query.QueryParser;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.reply.Reply;
-import java.io.IOException;
 import java.util.List;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -28,10 +22,10 @@ import org.jspecify.annotations.Nullable;
 record Aggregation(
     IndexDefinition definition,
     Scoring scoring,
-    Pipeline pipeline,
+    Pipeline plan,
     RowCursor.@Nullable Options cursor,
     long timeoutMillis)
-    implements RowRequest {
+    implements PlannedRequest {
   static Aggregation parse(
       IndexDefinition definition, ArgumentCursor in, QueryOptions options, Budget budget) {
     String query = in.next();
@@ -64,29 +58,15 @@ record Aggregation(
   }
 
   @Override
-  public Selected select(ShardSearch shard, boolean defers) throws IOException {
-    IntStream.Builder documents = IntStream.builder();
-    Reply part = pipeline.runOnShard(shard, defers ? documents : null);
-    return new Selected(part, documents.build().toArray());
-  }
-
-  @Override
-  public Reply content(Hit hit, Budget budget) throws IOException {
-    return pipeline.content(hit, budget);
-  }
-
-  @Override
   public SearchResult merge(
       List<Reply> parts, boolean defers, boolean resp3, RequestLimits merging) {
-    ResultRows rows = pipeline.merge(parts, merging.newBudget());
-    if (cursor != null) {
-      return new RowCursor(rows, cursor);
-    }
-    Page all = new Page(0, rows.size());
-    return SearchResult.of(
-        rows.documents(all),
-        (contents, limits) ->
-            ResultsReply.ofRows(rows.total(), rows.print(all, contents, limits.newBudget()), resp3),
-        merging);
+    return cursor == null
+        ? PlannedRequest.super.merge(parts, defers, resp3, merging)
+        : new RowCursor(plan.merge(parts, merging.newBudget()), cursor);
+  }
+
+  @Override
+  public Reply reply(long total, List<Reply> rows, boolean resp3, RequestLimits limits) {
+    return ResultsReply.ofRows(total, rows, resp3);
   }
 }

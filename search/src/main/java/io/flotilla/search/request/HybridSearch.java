@@ -2,26 +2,20 @@ package io.flotilla.search.request;
 
 import io.flotilla.search.aggregate.Fusion;
 import io.flotilla.search.aggregate.PipelineParser;
-import io.flotilla.search.aggregate.ResultRows;
 import io.flotilla.search.common.ArgumentCursor;
 import io.flotilla.search.common.Budget;
-import io.flotilla.search.common.Page;
 import io.flotilla.search.common.SearchErrors;
-import io.flotilla.search.match.Hit;
 import io.flotilla.search.match.Scoring;
-import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.query.HybridParser;
 import io.flotilla.search.query.HybridQuery;
 import io.flotilla.search.query.QueryOptions;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.reply.Reply;
-import java.io.IOException;
 import java.util.List;
-import java.util.stream.IntStream;
 
 /** FT.HYBRID. It exists only from level 6 on, so it always defers content. */
-record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion fusion, long timeoutMillis)
-    implements RowRequest {
+record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion plan, long timeoutMillis)
+    implements PlannedRequest {
   /**
    * Clients set a few milliseconds, after which Redis returns a partial result. Waiting for the
    * index and the other shards would turn those into errors.
@@ -54,30 +48,13 @@ record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion fusion, 
   }
 
   @Override
-  public Selected select(ShardSearch shard, boolean defers) throws IOException {
-    IntStream.Builder documents = IntStream.builder();
-    return new Selected(fusion.runOnShard(shard, documents), documents.build().toArray());
-  }
-
-  @Override
-  public Reply content(Hit hit, Budget budget) throws IOException {
-    return fusion.content(hit, budget);
-  }
-
-  @Override
-  public SearchResult merge(
-      List<Reply> parts, boolean defers, boolean resp3, RequestLimits merging) {
-    ResultRows rows = fusion.merge(parts, merging.newBudget());
-    Page all = new Page(0, rows.size());
-    return new SearchResult.Deferred(
-        rows.documents(all),
-        (contents, limits) ->
-            new MapReply()
-                .put("total_results", rows.total())
-                .put("results", Reply.array(rows.print(all, contents, limits.newBudget())))
-                .put("warnings", Reply.EMPTY_ARRAY)
-                .put("execution_time", new Reply.Double(elapsedMillis(limits)))
-                .build());
+  public Reply reply(long total, List<Reply> rows, boolean resp3, RequestLimits limits) {
+    return new MapReply()
+        .put("total_results", total)
+        .put("results", Reply.array(rows))
+        .put("warnings", Reply.EMPTY_ARRAY)
+        .put("execution_time", new Reply.Double(elapsedMillis(limits)))
+        .build();
   }
 
   private double elapsedMillis(RequestLimits limits) {
