@@ -48,6 +48,9 @@ final class SearchCases {
       FT.SEARCH i w* HIGHLIGHT SUMMARIZE FRAGS 1000000 LIMIT 0 1000000
       FT.HYBRID i SEARCH * VSIM @v $q KNN 2 K 10000 COMBINE RRF 2 WINDOW 10000 LOAD * LIMIT 0 20000 PARAMS 2 q 000@000@
       FT.TAGVALS i g
+      FT.GET i {a}doc0
+      FT.MGET i =repeats
+      FT.DEL i {a}doc0
       FT.DROPINDEX i DD
       """;
 
@@ -95,6 +98,7 @@ final class SearchCases {
         "=nested", "(".repeat(scale.hugeBytes() / 4) + "word" + ")".repeat(scale.hugeBytes() / 4));
     define("=neighbors", "*=>[KNN 10000 @v $q EF_RUNTIME 3200]");
     define("=split", "split(@t,' ')");
+    values.put("=repeats", nCopies(10_000, "{a}doc0"));
     values.put("=returned", repeated("RETURN 3000", 1000, i -> "t AS r" + i));
     values.put("=doublings", repeated("", 40, i -> "APPLY format('%s%s',@t,@t) AS t"));
     values.put("=lists", repeated("", 1000, i -> "REDUCE TOLIST 1 @t AS l" + i));

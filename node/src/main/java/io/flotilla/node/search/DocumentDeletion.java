@@ -1,5 +1,8 @@
 package io.flotilla.node.search;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.toList;
+
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -7,13 +10,14 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.Comparator;
 import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 
-/** Deletes the documents of an index in batches, for {@code FT.DROPINDEX DD}. Not atomic. */
+/** Deletes the documents of an index in batches, for FT.DROPINDEX DD and FT.DEL. Not atomic. */
 final class DocumentDeletion {
   /** Keys per search. Every search visits all remaining documents, so pages are large. */
   private static final int PAGE_KEYS = 50_000;
@@ -59,8 +63,9 @@ final class DocumentDeletion {
         return false;
       });
       // A batch on one shard takes one log entry and no locks.
-      page.sort(Comparator.comparingInt(HashSlot::of));
-      deleteInBatches(index, page);
+      Map<Integer, List<byte[]>> bySlot =
+          page.stream().collect(groupingBy(HashSlot::of, TreeMap::new, toList()));
+      deleteInBatches(index, bySlot.values().stream().flatMap(List::stream).toList());
     } while (page.size() == pageKeys);
   }
 
@@ -101,7 +106,7 @@ final class DocumentDeletion {
   }
 
   /** Spares the keys that have left the index since their page was read. */
-  private void deleteDocumentsAmong(String index, List<byte[]> keys) {
+  void deleteDocumentsAmong(String index, List<byte[]> keys) {
     for (int attempt = 0; attempt < MAX_ATTEMPTS_PER_KEY; attempt++) {
       if (tryDelete(index, keys)) {
         return;

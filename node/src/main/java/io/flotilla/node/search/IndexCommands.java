@@ -38,7 +38,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/** The commands that define indexes and aliases. Any node handles them for the whole cluster. */
+/** The commands that change indexes and aliases. Any node handles them for the whole cluster. */
 final class IndexCommands {
   static final CommandGroup GROUP =
       CommandGroup.of(
@@ -66,6 +66,10 @@ final class IndexCommands {
                       .complexity("O(N) where N is the number of deleted documents")
                       .flags(WRITE, CommandFlag.NO_MULTI)
                       .categories(AclCategory.DANGEROUS),
+                  spec("FT.DEL index document [DD]")
+                      .level(FeatureLevel.MANY_INDEXES)
+                      .summary("Deletes a key if it is a document of an index.")
+                      .flags(WRITE, CommandFlag.NO_MULTI),
                   spec("FT._LIST").since("2.0.0").summary("Lists the indexes.").flags(READONLY),
                   spec("FT.ALIASADD alias index")
                       .summary("Adds an alias to an index.")
@@ -155,8 +159,9 @@ final class IndexCommands {
     bindings
         .run("ft.create", new Runner(this::create))
         .run("ft.alter", new Runner(this::alter))
-        .run("ft.dropindex", new Runner(call -> drop(call, hasOption(call, "DD"))))
-        .run("ft.drop", new Runner(call -> drop(call, !hasOption(call, "KEEPDOCS"))))
+        .run("ft.dropindex", new Runner(call -> drop(call, hasOption(call, 2, "DD"))))
+        .run("ft.drop", new Runner(call -> drop(call, !hasOption(call, 2, "KEEPDOCS"))))
+        .run("ft.del", new Runner(this::deleteDocument))
         .run("ft._list", new Runner(this::list))
         .run("ft.aliasadd", new Runner(call -> setAlias(call, /* mayMove= */ false)))
         .run("ft.aliasupdate", new Runner(call -> setAlias(call, /* mayMove= */ true)))
@@ -207,14 +212,14 @@ final class IndexCommands {
   }
 
   /** redis-py sends an empty argument in place of a missing option. */
-  private static boolean hasOption(Call call, String option) {
+  private static boolean hasOption(Call call, int position, String option) {
     byte[][] argv = call.request().arguments();
-    if (argv.length > 3) {
+    if (argv.length > position + 1) {
       throw new CommandException(
           RedisErrors.wrongArity(call.request().entry().command().fullName()));
     }
-    boolean present = argv.length == 3 && argv[2].length > 0;
-    if (present && !Ascii.equalsIgnoreCase(argv[2], option)) {
+    boolean present = argv.length > position && argv[position].length > 0;
+    if (present && !Ascii.equalsIgnoreCase(argv[position], option)) {
       throw new CommandException("Unknown argument: expected " + option);
     }
     return present;
@@ -227,18 +232,31 @@ final class IndexCommands {
       return Reply.OK;
     }
     Index index = call.require(indexes.read());
-    call.requireAccess(index, /* write= */ true);
-    if (call.database() != Databases.FIRST) {
-      return Reply.error("Cannot delete the documents of an index on db != 0");
-    }
     MultiStepChange steps = new MultiStepChange();
-    new DocumentDeletion(
-            argv -> search.query(index, argv),
-            (keys, selection) -> KeyDeletion.run(call.session(), call.request(), keys, selection),
-            steps)
-        .run(index.definition().name());
+    deletion(call, index, steps).run(index.definition().name());
     steps.change(() -> change(set -> set.removeUnchanged(index)));
     return Reply.OK;
+  }
+
+  /** As in Redis 8, the key is deleted with or without DD. */
+  private Reply deleteDocument(Call call) {
+    var unused = hasOption(call, 3, "DD");
+    Index index = call.require(indexes.read());
+    MultiStepChange steps = new MultiStepChange();
+    deletion(call, index, steps)
+        .deleteDocumentsAmong(index.definition().name(), call.argumentsFrom(2).subList(0, 1));
+    return Reply.integer(steps.changes());
+  }
+
+  private DocumentDeletion deletion(Call call, Index index, MultiStepChange steps) {
+    call.requireAccess(index, /* write= */ true);
+    if (call.database() != Databases.FIRST) {
+      throw new CommandException("Cannot delete the documents of an index on db != 0");
+    }
+    return new DocumentDeletion(
+        argv -> search.query(index, argv),
+        (keys, selection) -> KeyDeletion.run(call.session(), call.request(), keys, selection),
+        steps);
   }
 
   private void dropAll(Session session, NodeCommand.ReplyCallback callback) {

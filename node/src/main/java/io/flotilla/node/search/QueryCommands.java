@@ -42,6 +42,14 @@ final class QueryCommands {
               .level(FeatureLevel.SEARCH_ROUNDS)
               .summary("Combines the results of a query with the nearest vectors.")
               .complexity("O(N) where N is the number of matches of both searches"),
+          spec("FT.GET index document", "1.0.0")
+              .level(FeatureLevel.SEARCH_ROUNDS)
+              .summary("Returns the fields of a document.")
+              .complexity("O(N) where N is the number of shards"),
+          spec("FT.MGET index document [document ...]", "1.0.0")
+              .level(FeatureLevel.SEARCH_ROUNDS)
+              .summary("Returns the fields of several documents.")
+              .complexity("O(N) where N is the number of documents"),
           spec("FT.INFO index", "1.0.0")
               .summary("Returns the definition and statistics of an index.")
               .complexity("O(N) where N is the number of shards"),
@@ -84,8 +92,10 @@ final class QueryCommands {
 
   void bind(CommandRegistry.Bindings bindings) {
     for (String name : List.of("ft.search", "ft.aggregate", "ft.hybrid", "ft.info", "ft.tagvals")) {
-      bindings.run(name, new Runner(this::query));
+      bindings.run(name, new Runner(call -> query(call, call.argv, call.resp3)));
     }
+    bindings.run("ft.get", new Runner(call -> lookUp(call).getFirst()));
+    bindings.run("ft.mget", new Runner(call -> Reply.array(lookUp(call))));
     bindings.run("ft.cursor", new Runner(this::cursor));
     search.calls.serve(
         SearchCalls.Service.CURSOR,
@@ -141,22 +151,26 @@ final class QueryCommands {
     }
   }
 
-  private Reply query(Call call) {
+  private List<Reply> lookUp(Call call) {
+    return DocumentLookup.run(call.argv, argv -> query(call, argv, /* resp3= */ false));
+  }
+
+  private Reply query(Call call, byte[][] argv, boolean resp3) {
     try {
-      return queryOnce(call);
+      return queryOnce(call, argv, resp3);
     } catch (CommandException e) {
       if (!e.reply().equals(QueryCall.INDEX_CHANGED)) {
         throw e;
       }
       var unused = metadata.latest(new RetryBudget(TIMEOUT));
-      return queryOnce(call);
+      return queryOnce(call, argv, resp3);
     }
   }
 
-  private Reply queryOnce(Call call) {
+  private Reply queryOnce(Call call, byte[][] argv, boolean resp3) {
     Index index = resolve(call, call.argv[1]);
-    return new ClusterQuery(search, index, call.argv, call.isAbandoned)
-        .run(call.permissions.user(), call.resp3);
+    return new ClusterQuery(search, index, argv, call.isAbandoned)
+        .run(call.permissions.user(), resp3);
   }
 
   private Index resolve(Call call, byte[] argument) {

@@ -141,6 +141,8 @@ final class IndexCommandsTest {
             "FT.ALTER x SCHEMA ADD g TAG",
             "FT.DROPINDEX a DD",
             "FT.DROP a",
+            "FT.DEL a a:1",
+            "FT.MGET x b:1",
             "FT.ALIASADD y b",
             "FT.ALIASUPDATE x a",
             "FT.ALIASDEL x")) {
@@ -167,8 +169,8 @@ final class IndexCommandsTest {
 
   /** It would run after the transaction's later writes, and delete their documents. */
   @ParameterizedTest
-  @ValueSource(strings = {"FT.DROPINDEX a DD", "FT.DROP a"})
-  void transactionCannotDropAnIndex(String command) {
+  @ValueSource(strings = {"FT.DROPINDEX a DD", "FT.DROP a", "FT.DEL a a:1"})
+  void transactionCannotDeleteDocuments(String command) {
     client.expect("MULTI", "OK");
     assertError(command, "ERR Command not allowed inside a transaction");
   }

@@ -23,6 +23,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -309,6 +310,29 @@ final class SearchClusterTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"plain", "client"})
+  void onlyDocumentsAreReadAndDeletedByKey(String port) {
+    try (RespConnection writer = connect("n1", "plain");
+        RespConnection client = connect("n2", port)) {
+      String name = "get" + port;
+      Function<String, String> run = line -> Notation.inline(call(client, line.replace("#", name)));
+      create(writer, name, 3, "x");
+      call(writer, "HSET " + name + ":invalid n x");
+      call(writer, "HSET " + name + ":large body " + "x".repeat(600_000));
+      assertThat(run.apply("FT.MGET # #:2 #:invalid #:9 #:2"))
+          .isEqualTo(
+              "[[\"n\", \"2\", \"body\", \"x\"], nil, nil, [\"n\", \"2\", \"body\", \"x\"]]");
+      assertThat(run.apply("FT.MGET # #:large #:large #:large")).contains("repeated documents");
+      assertThat(run.apply("FT.GET # #:1")).isEqualTo("[\"n\", \"1\", \"body\", \"x\"]");
+      assertThat(
+              Stream.of("FT.DEL # #:1", "FT.DEL # #:1 DD", "FT.GET # #:1", "FT.DEL # #:invalid")
+                  .map(run))
+          .containsExactly("1", "0", "nil", "0");
+      assertThat(call(writer, "EXISTS %s:1 %s:invalid".formatted(name, name))).isEqualTo(Reply.ONE);
+    }
+  }
+
   @Test
   void documentsAppearOnceWhileSlotsMove() {
     IntFunction<ClusterView.Shard> owner =
@@ -340,7 +364,7 @@ final class SearchClusterTest {
   }
 
   @Test
-  @Order(Integer.MAX_VALUE - 1)
+  @Order(Integer.MAX_VALUE - 2)
   void nodeThatRestoresIndexesIsNoTargetForAFitLeader() {
     RunningNode source = nodes.node("n1");
     ClusterMember member = requireNonNull(source.member());
@@ -361,7 +385,7 @@ final class SearchClusterTest {
   }
 
   @Test
-  @Order(Integer.MAX_VALUE)
+  @Order(Integer.MAX_VALUE - 1)
   void restartedNodeCatchesUpAndDeletesDroppedIndexes() throws InterruptedException {
     try (RespConnection client = connect("n1", "plain")) {
       create(client, "kept", 30, "x");
@@ -376,6 +400,30 @@ final class SearchClusterTest {
       await().until(() -> replicas("n2").anyMatch(ShardReplica::isLeading));
       assertFindsAll(client, "kept", 28);
       await().until(() -> indexDirectories("n2") == 3L * (indexes - 1));
+    }
+  }
+
+  /** The documents are large, so the searches spend most of their time on fetching content. */
+  @Test
+  @Order(Integer.MAX_VALUE)
+  void searchesAreCompleteAndCursorsFailIfTheNodeWithTheirContentStops() {
+    try (RespConnection client = connect("n1", "plain")) {
+      create(client, "lost", 60, "x".repeat(30_000));
+      await().until(() -> replicas("n2").anyMatch(ShardReplica::isLeading));
+      String search = "FT.SEARCH lost * SORTBY n LIMIT 0 60 TIMEOUT 60000";
+      String complete = Notation.inline(call(client, search));
+      assertThat(complete).startsWith("[60, ").contains("lost:59");
+      Reply opened = call(client, "FT.AGGREGATE lost * TIMEOUT 60000 LOAD * WITHCURSOR COUNT 1");
+      String read = "FT.CURSOR READ lost " + Notation.inline(elements(opened).getLast());
+
+      CompletableFuture<Void> stop = CompletableFuture.runAsync(() -> nodes.stop("n2"));
+      do {
+        assertThat(Notation.inline(call(client, search))).isEqualTo(complete);
+      } while (!stop.isDone());
+      stop.join();
+
+      assertThat(Notation.inline(call(client, read))).contains("Cursor is lost");
+      assertThat(Notation.inline(call(client, read))).contains("Cursor not found");
     }
   }
 

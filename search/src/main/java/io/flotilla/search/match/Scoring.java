@@ -39,7 +39,7 @@ public record Scoring(
     TFIDF_DOCNORM,
     DISMAX,
     DOCSCORE,
-    /** Compares payloads, which no document has. */
+    /** Compares with the query's payload, which no query has. */
     HAMMING;
 
     /** Parses the argument of SCORER. */

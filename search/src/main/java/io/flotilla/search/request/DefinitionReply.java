@@ -26,7 +26,8 @@ final class DefinitionReply {
                 options.language().equals(Language.ENGLISH) ? null : options.language().name())
             .put("language_field", options.languageField())
             .put("default_score", new Reply.Double(options.score()))
-            .put("score_field", options.scoreField());
+            .put("score_field", options.scoreField())
+            .put("payload_field", options.payloadField());
     return new MapReply()
         .put("index_name", definition.name())
         .put("index_options", options.hints())

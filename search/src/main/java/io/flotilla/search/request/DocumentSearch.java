@@ -13,6 +13,7 @@ import io.flotilla.search.match.ShardSearch;
 import io.flotilla.search.match.VectorTarget;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.FieldFlag;
+import io.flotilla.search.schema.FieldPath;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Doubles;
@@ -53,10 +54,14 @@ final class DocumentSearch implements RowRequest {
   private final boolean ranksByScore;
   private final boolean descending;
 
+  /** If set, a row's content is a pair of its fields and its payload. */
+  private final @Nullable FieldPath payload;
+
   DocumentSearch(IndexDefinition definition, SearchOptions options) {
     this.definition = definition;
     this.options = options;
     this.nearest = options.selection().nearest();
+    this.payload = options.withPayloads() ? definition.payloadPath() : null;
     String sortBy = options.sortBy();
     this.ranksByScore = sortBy == null && nearest == null;
     this.descending = ranksByScore || options.descending();
@@ -123,7 +128,7 @@ final class DocumentSearch implements RowRequest {
     Reply rows = defers ? pack(ranking, shard) : withContent(ranking, shard);
     return new Selected(
         Reply.array(Reply.integer(total), rows, Datum.of(highest[0]).encode()),
-        defers && options.projection() != null ? numbers(ranking.sorted()) : new int[0]);
+        defers && hasContent() ? numbers(ranking.sorted()) : new int[0]);
   }
 
   private Reply pack(Ranking ranking, ShardSearch shard) throws IOException {
@@ -164,7 +169,17 @@ final class DocumentSearch implements RowRequest {
   @Override
   public Reply content(Hit hit, Budget budget) throws IOException {
     Projection projection = options.projection();
-    return projection == null ? Reply.NIL : projection.read(hit, budget);
+    Reply fields = projection == null ? Reply.NIL : projection.read(hit, budget);
+    if (payload == null) {
+      return fields;
+    }
+    byte[] text = hit.document().content().text(payload, budget);
+    budget.hold(ResultsReply.RESULT_BYTES + (text == null ? 0L : text.length));
+    return Reply.array(fields, text == null ? Reply.NIL : Reply.bulk(text));
+  }
+
+  private boolean hasContent() {
+    return options.projection() != null || payload != null;
   }
 
   @Override
@@ -194,7 +209,7 @@ final class DocumentSearch implements RowRequest {
             .mapToDouble(part -> Datum.decode(Parts.at(part, HIGHEST_SCORE)).number())
             .max()
             .orElse(0);
-    boolean needsContent = defers && options.projection() != null;
+    boolean needsContent = defers && hasContent();
     return SearchResult.of(
         needsContent ? page.stream().map(SearchRow::address).toList() : List.of(),
         (contents, limits) ->
@@ -262,13 +277,14 @@ final class DocumentSearch implements RowRequest {
     return Reply.bulk((isString ? "$" : "#") + Doubles.format(value.number()));
   }
 
-  private MapReply print(SearchRow row, Reply fields, double highestScore) {
+  private MapReply print(SearchRow row, Reply content, double highestScore) {
+    Reply fields = payload == null ? content : Parts.at(content, 0);
     MapReply result = new MapReply().put("id", row.key());
     if (options.withScores()) {
       result.put("score", new Reply.Double(options.scoring().normalize(row.score(), highestScore)));
     }
     if (options.withPayloads()) {
-      result.put("payload", Reply.NIL);
+      result.put("payload", payload == null ? Reply.NIL : Parts.at(content, 1));
     }
     if (options.withSortKeys()) {
       result.put("sortkey", sortKey(row.rank()));

@@ -38,6 +38,7 @@ public final class IndexDefinition {
   private final Map<String, FieldDefinition> fields = new LinkedHashMap<>();
   private final @Nullable FieldPath languagePath;
   private final @Nullable FieldPath scorePath;
+  private final @Nullable FieldPath payloadPath;
   private final @Nullable Filter filter;
 
   private IndexDefinition(String name, List<byte[]> arguments) {
@@ -50,6 +51,7 @@ public final class IndexDefinition {
     parseFields(in, budget);
     languagePath = optionalPath(options.languageField(), budget);
     scorePath = optionalPath(options.scoreField(), budget);
+    payloadPath = optionalPath(options.payloadField(), budget);
     filter = options.filter() == null ? null : parseFilter(options.filter(), budget);
   }
 
@@ -122,7 +124,7 @@ public final class IndexDefinition {
         fields.values().stream()
             .filter(field -> field.type() == FieldType.VECTOR)
             .anyMatch(field -> field.vector().dimensions() > MAX_DIMENSIONS_AT_LEVEL_5);
-    return hasLongVectors ? FeatureLevel.MANY_INDEXES : FeatureLevel.SEARCH;
+    return hasLongVectors || payloadPath != null ? FeatureLevel.MANY_INDEXES : FeatureLevel.SEARCH;
   }
 
   /** The name, with one character per byte. */
@@ -194,6 +196,11 @@ public final class IndexDefinition {
   /** The location of a document's own score, if any. */
   public @Nullable FieldPath scorePath() {
     return scorePath;
+  }
+
+  /** The location of the value that WITHPAYLOADS returns, if any. */
+  public @Nullable FieldPath payloadPath() {
+    return payloadPath;
   }
 
   /** The condition for indexing a document, if any. */

@@ -26,6 +26,7 @@ public record IndexOptions(
     @Nullable String languageField,
     double score,
     @Nullable String scoreField,
+    @Nullable String payloadField,
     @Nullable Set<String> customStopWords,
     List<String> hints) {
   private static final Set<String> DEFAULT_STOP_WORDS =
@@ -54,6 +55,7 @@ public record IndexOptions(
     String languageField = null;
     double score = 1;
     String scoreField = null;
+    String payloadField = null;
     Set<String> stopWords = null;
     List<String> hints = new ArrayList<>();
     while (!in.accept("SCHEMA")) {
@@ -69,12 +71,12 @@ public record IndexOptions(
         case "LANGUAGE_FIELD" -> languageField = in.next();
         case "SCORE" -> score = in.nextDouble();
         case "SCORE_FIELD" -> scoreField = in.next();
+        case "PAYLOAD_FIELD" -> payloadField = in.next();
         case "STOPWORDS" ->
             stopWords = Set.copyOf(in.nextCounted().rest().stream().map(Utf8::lower).toList());
         case "MAXTEXTFIELDS", "NOOFFSETS", "NOHL", "NOFIELDS", "NOFREQS" -> hints.add(option);
         case "INDEXALL" -> in.next();
-        case "TEMPORARY", "SKIPINITIALSCAN", "PAYLOAD_FIELD" ->
-            throw SearchErrors.unsupported(option);
+        case "TEMPORARY", "SKIPINITIALSCAN" -> throw SearchErrors.unsupported(option);
         default -> throw in.unknown();
       }
     }
@@ -89,6 +91,7 @@ public record IndexOptions(
         languageField,
         score,
         scoreField,
+        payloadField,
         stopWords,
         List.copyOf(hints));
   }

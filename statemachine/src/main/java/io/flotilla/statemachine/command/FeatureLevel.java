@@ -248,7 +248,10 @@ public final class FeatureLevel {
    */
   public static final int LISTINGS_WAIT = 6;
 
-  /** More search indexes, changes that name the others by ID, longer vectors, and FT.ALTER. */
+  /**
+   * More search indexes, changes that name the others by ID, longer vectors, payloads, FT.ALTER and
+   * FT.DEL.
+   */
   public static final int MANY_INDEXES = 6;
 
   /** From this level on, a search takes several rounds: for statistics, rows and their content. */
