@@ -64,6 +64,7 @@ final class ArchitectureTest {
           "migration",
           "peer",
           "placement",
+          "psync",
           "pubsub",
           "raft",
           "raft.storage",
@@ -168,6 +169,7 @@ final class ArchitectureTest {
         ForbiddenDependencies.of(
             "rdbimport", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("backup", root + ".session..", root + ".admin.."),
+        ForbiddenDependencies.of("psync", root + ".session..", root + ".raft..", root + ".admin.."),
         ForbiddenDependencies.of("consistency", root + ".admin.."),
         ForbiddenDependencies.of(
             "console", root + ".session..", root + ".raft..", root + ".admin.."),

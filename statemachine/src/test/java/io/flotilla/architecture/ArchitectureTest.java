@@ -53,6 +53,7 @@ final class ArchitectureTest {
           "snapshot",
           "metadata",
           "transactions",
+          "changes",
           "apply",
           "coordinator",
           "archive");

@@ -31,6 +31,7 @@ import io.flotilla.node.rpc.StreamingResponse;
 import io.flotilla.node.scripts.LibraryImport;
 import io.flotilla.node.search.IndexImport;
 import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.AwaitRedisReplicaRequest;
 import io.flotilla.proto.admin.BackupPart;
 import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.CancelOperationRequest;
@@ -64,6 +65,7 @@ import io.flotilla.proto.admin.ListSlotsResponse;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.MoveSlotsRequest;
 import io.flotilla.proto.admin.OperationStatus;
+import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
 import io.flotilla.proto.admin.ReplaceNodeRequest;
 import io.flotilla.proto.admin.ResetConfigRequest;
@@ -475,6 +477,19 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
   }
 
   // Backups
+
+  @Override
+  public void awaitRedisReplica(
+      AwaitRedisReplicaRequest request, StreamObserver<RedisReplica> out) {
+    RpcHandlers.respond(
+        THIS_NODE,
+        out,
+        () ->
+            node.changes()
+                .awaitRedisReplica(
+                    request.getReplicationId(),
+                    RpcHandlers.requestedTimeout(request.getTimeoutMillis())));
+  }
 
   @Override
   public void backup(BackupRequest request, StreamObserver<BackupPart> out) {

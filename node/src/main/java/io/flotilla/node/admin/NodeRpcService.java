@@ -1,9 +1,11 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.backup.KeySelection;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ReplicaDigests;
 import io.flotilla.node.rpc.AdminException;
+import io.flotilla.node.rpc.ChangeRpcClient;
 import io.flotilla.node.rpc.ConsistencyCheckHandler;
 import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.rpc.RpcHandlers;
@@ -17,6 +19,7 @@ import io.flotilla.proto.nodes.AddCutEffectsResponse;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.AdoptResponse;
 import io.flotilla.proto.nodes.AppointCutResponse;
+import io.flotilla.proto.nodes.ChangeBatchPiece;
 import io.flotilla.proto.nodes.ChangeMembersRequest;
 import io.flotilla.proto.nodes.ChangeMembersResponse;
 import io.flotilla.proto.nodes.CheckRequest;
@@ -49,8 +52,11 @@ import io.flotilla.proto.nodes.OpenReplicaResponse;
 import io.flotilla.proto.nodes.ProposeRequest;
 import io.flotilla.proto.nodes.RebuildReplicaRequest;
 import io.flotilla.proto.nodes.RebuildReplicaResponse;
+import io.flotilla.proto.nodes.RecordChangesRequest;
+import io.flotilla.proto.nodes.RecordChangesResponse;
 import io.flotilla.proto.nodes.ReplicaDigestRequest;
 import io.flotilla.proto.nodes.ReplicaDigestResponse;
+import io.flotilla.proto.nodes.ShardPosition;
 import io.flotilla.proto.nodes.SnapshotRequest;
 import io.flotilla.proto.nodes.SnapshotResponse;
 import io.flotilla.proto.nodes.SurveyRequest;
@@ -345,7 +351,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
                 .count(
                     group(request.getGroupId()),
                     request.getCutId(),
-                    request.getSlotsList(),
+                    KeySelection.of(request),
                     messages));
   }
 
@@ -361,7 +367,7 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
                 .export(
                     group(request.getGroupId()),
                     request.getCutId(),
-                    request.getSlotsList(),
+                    KeySelection.of(request),
                     request.getUnpaddedStreams(),
                     messages));
   }
@@ -385,6 +391,33 @@ final class NodeRpcService extends NodeLinkGrpc.NodeLinkImplBase {
         () -> {
           node.backup().backupSnapshots().release(group(request.getGroupId()), request.getCutId());
           return DropCutResponse.getDefaultInstance();
+        });
+  }
+
+  @Override
+  public void recordChanges(
+      RecordChangesRequest request, StreamObserver<RecordChangesResponse> out) {
+    respond(out, () -> node.changes().recordChanges(request));
+  }
+
+  @Override
+  public void readChanges(ShardPosition request, StreamObserver<ChangeBatchPiece> out) {
+    StreamingResponse.run(
+        self(),
+        out,
+        executor,
+        pieces ->
+            node.changes().readChanges(request, batch -> ChangeRpcClient.send(batch, pieces)));
+  }
+
+  @Override
+  public void commitBarrier(ShardPosition request, StreamObserver<ShardPosition> out) {
+    respond(
+        out,
+        () -> {
+          long index =
+              node.changes().commitBarrier(request.getGroupId(), RpcHandlers.timeout(MAX_TIMEOUT));
+          return request.toBuilder().setIndex(index).build();
         });
   }
 

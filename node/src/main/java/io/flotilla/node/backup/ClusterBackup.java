@@ -16,6 +16,7 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
@@ -27,6 +28,7 @@ import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -68,6 +70,18 @@ public final class ClusterBackup {
   /** Interval between progress reports. */
   private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(500);
 
+  /** Follows the attempts at a snapshot, for a stream that continues where the file ends. */
+  public interface SnapshotListener {
+    /** Called with the index of each shard's CHECK entry, as soon as all are committed. */
+    void taken(Map<Shard, Long> indexes);
+
+    /** Called before another attempt. */
+    void abandoned();
+
+    /** Called for each shard before the file is written. */
+    void counted(CutCount count);
+  }
+
   private final BackupRequest request;
   private final Supplier<MetadataState> state;
   private final Function<Shard, @Nullable String> leaders;
@@ -78,6 +92,8 @@ public final class ClusterBackup {
   private final Consumer<BackupPart> output;
   private final SecureRandom random = new SecureRandom();
   private String retryReason = "";
+  private @Nullable SnapshotListener listener;
+  private boolean withKeys = true;
 
   /**
    * Creates a backup.
@@ -117,6 +133,25 @@ public final class ClusterBackup {
     }
   }
 
+  /**
+   * Runs the backup for a Redis replica, which also gets the keys that have expired.
+   *
+   * @param writesFile false if only the listener needs the point in time
+   */
+  public void runForReplica(boolean writesFile, SnapshotListener replica) throws BackupException {
+    listener = replica;
+    withKeys = writesFile;
+    ClusterSnapshot snapshot = snapshot();
+    try {
+      if (writesFile) {
+        snapshot.parts().forEach(part -> replica.counted(part.count));
+        write(snapshot);
+      }
+    } finally {
+      snapshot.release();
+    }
+  }
+
   /** Writes a file with these function libraries and no keys, which needs no snapshot. */
   public static void writeLibraries(List<Library> libraries, Consumer<ByteString> output) {
     ChunkBuffer chunks = new ChunkBuffer(output);
@@ -145,14 +180,16 @@ public final class ClusterBackup {
                 random.nextLong(1, Long.MAX_VALUE),
                 attempt,
                 failedNodes,
-                request.getSlotsList(),
+                new KeySelection(request.getSlotsList(), listener != null),
                 nodes,
                 executor);
-        snapshot.take(wallMillis);
-        count(snapshot);
+        take(snapshot);
         complete = true;
         return snapshot;
       } catch (IOException e) {
+        if (listener != null) {
+          listener.abandoned();
+        }
         retryReason = String.valueOf(e.getMessage());
         log.info(
             "cannot snapshot all shards for a backup: attempt={} cause={}",
@@ -169,6 +206,22 @@ public final class ClusterBackup {
         }
       }
       sleep(backoff);
+    }
+  }
+
+  private void take(ClusterSnapshot snapshot) throws IOException {
+    if (withKeys) {
+      snapshot.take(wallMillis);
+    } else {
+      snapshot.commitChecks(wallMillis);
+    }
+    if (listener != null) {
+      listener.taken(
+          snapshot.parts().stream()
+              .collect(Collectors.toMap(part -> part.shard, part -> part.index)));
+    }
+    if (withKeys) {
+      count(snapshot);
     }
   }
 

@@ -78,6 +78,7 @@ final class ClusterSnapshot {
     final CutRequest request;
     volatile CutCount count = CutCount.getDefaultInstance();
     private long term;
+    volatile long index;
 
     Part(Shard shard, Node leader, Node exporter, CutRequest request) {
       this.shard = shard;
@@ -101,7 +102,7 @@ final class ClusterSnapshot {
       long snapshotId,
       int attempt,
       Set<String> failedNodes,
-      List<SlotRange> slots,
+      KeySelection selection,
       BackupRpc nodes,
       ExecutorService executor)
       throws IOException {
@@ -118,7 +119,8 @@ final class ClusterSnapshot {
           CutRequest.newBuilder()
               .setGroupId(shard.getGroupId())
               .setCutId(snapshotId)
-              .addAllSlots(slots)
+              .addAllSlots(selection.slots())
+              .setKeepsExpired(selection.keepsExpired())
               .build();
       parts.add(new Part(shard, leader, exporter(shard, leader, attempt), request));
     }
@@ -207,6 +209,11 @@ final class ClusterSnapshot {
    */
   void take(LongSupplier wallMillis) throws IOException {
     forEachPart(this::schedule);
+    commitChecks(wallMillis);
+  }
+
+  /** Commits the CHECK entries that define the point in time, without a snapshot of the keys. */
+  void commitChecks(LongSupplier wallMillis) throws IOException {
     // Warm-up: the first call to a node opens the connection, which takes longer than a hold
     // should.
     forEachPart(part -> part.term = nodes.hold(part.leader, part.request, NO_HOLD));
@@ -223,6 +230,7 @@ final class ClusterSnapshot {
       if (response.getTerm() != part.term) {
         throw new IOException("the leader changed during the snapshot");
       }
+      part.index = response.getIndex();
     });
   }
 

@@ -13,7 +13,6 @@ import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.RdbKeyWriter;
 import io.flotilla.statemachine.rdb.RdbSink;
 import java.util.BitSet;
-import java.util.List;
 
 /**
  * The keys of a replayed shard that belong in an {@link OfflineBackup} as they are, whatever the
@@ -49,7 +48,7 @@ public final class IndependentKeys {
                 : ListpackDialect.PADDED_STREAMS);
     SnapshotKeyReader keys =
         SnapshotKeyReader.of(
-            List.of(),
+            KeySelection.VISIBLE,
             new CommittedEffects(),
             BackupMemory.unlimited(),
             (database, key, value, expiresAtMillis) -> {

@@ -107,7 +107,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
    *     count
    */
   public void count(
-      GroupId group, long snapshotId, List<SlotRange> slots, Consumer<CutCount> output)
+      GroupId group, long snapshotId, KeySelection selection, Consumer<CutCount> output)
       throws IOException {
     TrackedSnapshot tracked = tracked(group, snapshotId);
     addReaders(tracked, 1);
@@ -116,7 +116,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
           awaitPinned(tracked, () -> output.accept(CutCount.getDefaultInstance()));
       CutCount.Builder count =
           CutCount.newBuilder().setOfBytes(snapshot.bytes()).setIndex(snapshot.position().index());
-      output.accept(countKeys(snapshot::open, slots, tracked.effects, memory, count, output));
+      output.accept(countKeys(snapshot::open, selection, tracked.effects, memory, count, output));
     } finally {
       addReaders(tracked, -1);
     }
@@ -154,7 +154,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
 
   static CutCount countKeys(
       Source snapshot,
-      List<SlotRange> slots,
+      KeySelection selection,
       CommittedEffects effects,
       BackupMemory memory,
       CutCount.Builder count,
@@ -162,7 +162,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
       throws IOException {
     SnapshotKeyReader keys =
         SnapshotKeyReader.of(
-            slots,
+            selection,
             effects,
             memory,
             (database, key, value, expiresAtMillis) ->
@@ -253,7 +253,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   public void export(
       GroupId group,
       long snapshotId,
-      List<SlotRange> slots,
+      KeySelection selection,
       boolean unpaddedStreams,
       Consumer<CutPiece> output)
       throws IOException {
@@ -262,7 +262,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     try {
       exportKeys(
           counted(group, snapshotId)::open,
-          slots,
+          selection,
           tracked.effects,
           memory,
           unpaddedStreams,
@@ -294,7 +294,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
 
   static void exportKeys(
       Source snapshot,
-      List<SlotRange> slots,
+      KeySelection selection,
       CommittedEffects effects,
       BackupMemory memory,
       boolean unpaddedStreams,
@@ -316,7 +316,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     boolean[] hasLongStrings = {false};
     readerRef[0] =
         SnapshotKeyReader.of(
-            slots,
+            selection,
             effects,
             memory,
             (database, key, value, expiresAtMillis) -> {
@@ -332,7 +332,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     if (hasLongStrings[0]) {
       // They need their own pass, because an RDB file cannot have other keys between their parts.
       SnapshotKeyReader.of(
-              slots,
+              selection,
               effects,
               memory,
               (database, key, value, expiresAtMillis) -> {},

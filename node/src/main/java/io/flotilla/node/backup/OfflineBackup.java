@@ -140,7 +140,7 @@ public final class OfflineBackup {
     part.count =
         LocalBackupSnapshots.countKeys(
             part::open,
-            part.slots(),
+            new KeySelection(part.slots(), false),
             part.effects,
             BackupMemory.unlimited(),
             part.snapshot.keysCount().toBuilder()
@@ -164,7 +164,7 @@ public final class OfflineBackup {
     }
     LocalBackupSnapshots.exportKeys(
         part::open,
-        part.slots(),
+        new KeySelection(part.slots(), false),
         part.effects,
         BackupMemory.unlimited(),
         writer.hasUnpaddedStreams(),

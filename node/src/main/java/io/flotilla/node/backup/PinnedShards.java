@@ -7,7 +7,6 @@ import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
@@ -51,7 +50,7 @@ public record PinnedShards(
             metadata,
             id,
             new ClusterSnapshot(
-                metadata, leaders, id, attempt, failedNodes, List.of(), nodes, executor),
+                metadata, leaders, id, attempt, failedNodes, KeySelection.VISIBLE, nodes, executor),
             clock);
       } catch (IOException e) {
         Duration backoff = retries.delayAfter(String.valueOf(e.getMessage()));

@@ -60,6 +60,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   private final BitSet requestedSlots;
+  private final boolean keepsExpired;
   private final CommittedEffects effects;
   private final KeyConsumer consumer;
   private final LongStringConsumer longStrings;
@@ -67,31 +68,32 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   private final BitSet owned = new BitSet(HashSlot.COUNT);
   private @Nullable CommitReplay replay;
   private Runnable onProgress = () -> {};
-  private long snapshotMillis;
+  private long expiredByMillis;
   private long skippedParts;
   private long readBytes;
 
   private SnapshotKeyReader(
-      List<SlotRange> slots,
+      KeySelection selection,
       CommittedEffects effects,
       BackupMemory memory,
       KeyConsumer consumer,
       LongStringConsumer longStrings) {
-    this.requestedSlots = slots(slots);
+    this.requestedSlots = slots(selection.slots());
+    this.keepsExpired = selection.keepsExpired();
     this.effects = effects;
     this.memory = memory.new Lease();
     this.consumer = consumer;
     this.longStrings = longStrings;
   }
 
-  /** Creates a reader for the given slots. */
+  /** Creates a reader for the selected keys. */
   static SnapshotKeyReader of(
-      List<SlotRange> slots,
+      KeySelection selection,
       CommittedEffects effects,
       BackupMemory memory,
       KeyConsumer consumer,
       LongStringConsumer longStrings) {
-    return new SnapshotKeyReader(slots, effects, memory, consumer, longStrings);
+    return new SnapshotKeyReader(selection, effects, memory, consumer, longStrings);
   }
 
   private static BitSet slots(List<SlotRange> ranges) {
@@ -130,7 +132,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
     } catch (InvalidProtocolBufferException e) {
       throw new CorruptException("cannot parse header: " + e.getMessage());
     }
-    snapshotMillis = header.getMachineTimeMillis();
+    expiredByMillis = keepsExpired ? Long.MIN_VALUE : header.getMachineTimeMillis();
     header.getOwnedList().forEach(range -> owned.set(range.getFirst(), range.getLast() + 1));
     replay = CommitReplay.of(header, effects::of, () -> new CommandTable(CommandGroups.ALL));
     return this;
@@ -170,7 +172,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
       return;
     }
     if (value instanceof HashValue hash && hash.expiringFields() > 0) {
-      hash.removeExpired(snapshotMillis, Long.MAX_VALUE);
+      hash.removeExpired(expiredByMillis, Long.MAX_VALUE);
     }
     if (!value.isEmpty()) {
       consumer.key(database, key, value, expiresAtMillis);
@@ -213,7 +215,7 @@ final class SnapshotKeyReader implements ChunkReader.KeyConsumer {
   }
 
   private boolean isExpired(long expiresAtMillis) {
-    return expiresAtMillis != Expirable.NEVER && expiresAtMillis <= snapshotMillis;
+    return expiresAtMillis != Expirable.NEVER && expiresAtMillis <= expiredByMillis;
   }
 
   /** The slots that the shard owned. */

@@ -31,7 +31,7 @@ final class ConstantInfoFields {
               """,
           "stats",
               """
-              sync_partial_ok sync_partial_err expired_stale_perc:0.00
+              expired_stale_perc:0.00
               expired_time_cap_reached_count latest_fork_usec total_forks migrate_cached_sockets
               slave_expires_tracked_keys active_defrag_hits active_defrag_misses active_defrag_key_hits
               active_defrag_key_misses total_active_defrag_time current_active_defrag_time

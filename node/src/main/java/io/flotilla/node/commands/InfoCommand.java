@@ -462,6 +462,8 @@ final class InfoCommand {
         "client_query_buffer_limit_disconnections",
         context.requestMemory().disconnections().sum());
     field(out, "sync_full", counters.fullSyncs.sum());
+    field(out, "sync_partial_ok", counters.partialSyncs.sum());
+    field(out, "sync_partial_err", counters.failedPartialSyncs.sum());
     field(out, "slowlog_commands_count", counters.slowCommands.sum());
     field(out, "slowlog_commands_time_ms_max", decimal(counters.slowestMicros.get() / 1000.0));
     field(out, "slowlog_commands_time_ms_sum", decimal(counters.slowMicros.sum() / 1000.0));

@@ -107,7 +107,7 @@ public final class NodeCommands {
     new DebugCommands(nodeInfo, queries).bind(bindings);
     new MemoryCommands(nodeInfo, startupBytes).bind(bindings);
     new PersistenceCommands(nodeInfo.persistence(), queries, lastSave).bind(bindings);
-    ReplicationCommands.bind(bindings, nodeInfo.persistence().export());
+    ReplicationCommands.bind(bindings, nodeInfo);
     WaitCommands.bind(bindings);
     new ClusterCommands(nodeInfo).bind(bindings);
     SlotStatsCommand slotStats = new SlotStatsCommand();

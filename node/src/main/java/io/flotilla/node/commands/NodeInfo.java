@@ -1,6 +1,7 @@
 package io.flotilla.node.commands;
 
 import io.flotilla.node.backup.Persistence;
+import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.proto.admin.SearchIndexStatus;
 import io.flotilla.statemachine.apply.DatabaseSize;
 import io.flotilla.statemachine.apply.ScriptCounts;
@@ -115,6 +116,9 @@ public interface NodeInfo {
 
   /** The RDB export and the background jobs. */
   Persistence persistence();
+
+  /** The replication streams that this node serves. */
+  RedisReplicas redisReplicas();
 
   /** A node's health, as named in CLUSTER SHARDS. */
   enum Health {

@@ -3,6 +3,7 @@ package io.flotilla.node.commands;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.resp.Connection;
+import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
@@ -19,8 +20,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Sends an RDB file to one client in the format of Redis's diskless replication, and then closes
- * the connection.
+ * Sends an RDB file to one client in the format of Redis's diskless replication, and any bytes
+ * around it.
  *
  * <pre>
  *   newline*  "$EOF:" marker CRLF  file  marker
@@ -45,21 +46,21 @@ final class RdbTransfer {
 
   private final Session session;
   private final Connection connection;
-  private final ClientRequest request;
   private final String marker;
   private boolean begun;
+  private boolean hasLength;
 
-  RdbTransfer(Session session, ClientRequest request) {
+  RdbTransfer(Session session) {
     this.session = session;
     this.connection = session.connection();
-    this.request = request;
     byte[] random = new byte[MARKER_LENGTH / 2];
     RANDOM.nextBytes(random);
     this.marker = HexFormat.of().formatHex(random);
   }
 
-  /** Starts the transfer, which waits for a permit. Call on the session's loop. */
-  void start(RdbExport export, RdbExport.Content content, Semaphore permits) {
+  /** Sends only a file, and closes the connection. Call on the session's loop. */
+  void start(
+      ClientRequest request, RdbExport export, RdbExport.Content content, Semaphore permits) {
     session.closeAfterReply(); // also keeps pushes out of the file
     session.client().type(ClientType.REPLICA);
     session.context().counters().fullSyncs.increment();
@@ -68,7 +69,7 @@ final class RdbTransfer {
         .name("rdb-transfer")
         .start(() -> {
           try {
-            transfer(export, content, permits);
+            sendFile(export, content, permits);
             onLoop(request::completeWithoutReply);
           } catch (IOException | InterruptedException | RuntimeException e) {
             log.warn(
@@ -81,17 +82,48 @@ final class RdbTransfer {
         });
   }
 
-  private void transfer(RdbExport export, RdbExport.Content content, Semaphore permits)
+  /** Waits for a permit, and sends a file. Blocks. */
+  void sendFile(RdbExport export, RdbExport.Content content, Semaphore permits)
       throws IOException, InterruptedException {
     while (!permits.tryAcquire(1, TimeUnit.SECONDS)) {
-      accept(ByteString.EMPTY);
+      keepAlive();
     }
     try {
       export.write(content, this::accept);
     } finally {
       permits.release();
     }
-    send(Ascii.bytes(marker));
+    if (!hasLength) {
+      send(Ascii.bytes(marker));
+    }
+  }
+
+  /** Sends a newline, unless the file has begun. */
+  void keepAlive() {
+    accept(ByteString.EMPTY);
+  }
+
+  /** Begins the file with its length instead of a marker. */
+  void announceLength(long bytes) {
+    hasLength = true;
+    sendContent(Ascii.bytes("$" + bytes + "\r\n"));
+  }
+
+  /** Like {@link #send}, for bytes after which the client cannot read an error. */
+  void sendContent(byte[] bytes) {
+    begun = true;
+    send(bytes);
+  }
+
+  /** Closes the connection, after an error if the client can still read one. */
+  void fail(Exception cause) {
+    onLoop(
+        begun
+            ? connection::abort
+            : () -> {
+              connection.reply(Reply.error("ERR " + cause.getMessage()), Protocol.RESP2);
+              connection.closeAfterReplies();
+            });
   }
 
   private void accept(ByteString chunk) {
@@ -105,7 +137,7 @@ final class RdbTransfer {
   }
 
   /** Blocks until the client can take more. */
-  private void send(byte[] bytes) {
+  void send(byte[] bytes) {
     CompletableFuture<Boolean> open = new CompletableFuture<>();
     onLoop(() -> {
       connection.sendRaw(bytes);

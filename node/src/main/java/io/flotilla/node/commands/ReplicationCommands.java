@@ -8,8 +8,8 @@ import static io.flotilla.statemachine.command.CommandFlag.NO_ASYNC_LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
-import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.backup.RdbExport.Content;
+import io.flotilla.node.commands.ReplicaFeed.Handshake;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
@@ -27,10 +27,11 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
+import java.util.regex.Pattern;
 
 /**
- * REPLICAOF, and the part of the replication protocol with which tools fetch an RDB file. No stream
- * of commands follows the file, so a server that introduces itself as a replica is rejected.
+ * REPLICAOF, and the master's side of the replication protocol. SYNC sends only an RDB file, unless
+ * the client has introduced itself as a replica or has asked for an empty file.
  */
 final class ReplicationCommands {
   static final List<CommandSpec> SPECS =
@@ -38,13 +39,18 @@ final class ReplicationCommands {
           spec(
                   "SYNC",
                   "1.0.0",
-                  "Sends the cluster's keys as an RDB file, and closes the connection.")
+                  "Sends the cluster's keys as an RDB file, and to a replica also all later writes.")
+              .complexity("O(N) where N is the number of keys")
+              .flags(NO_ASYNC_LOADING, NO_MULTI),
+          spec("PSYNC replicationid offset", "2.8.0", "Starts or continues a replication stream.")
+              .level(FeatureLevel.REDIS_REPLICAS)
+              .arity(-3)
               .complexity("O(N) where N is the number of keys")
               .flags(NO_ASYNC_LOADING, NO_MULTI),
           spec(
                   "REPLCONF [option value [option value ...]]",
                   "3.0.0",
-                  "Sets the options of a later SYNC.")
+                  "Sets the options of a later SYNC or PSYNC, or acknowledges an offset.")
               .flags(LOADING, STALE, ALLOW_BUSY),
           spec("REPLICAOF host port", "5.0.0", "With NO ONE, confirms that the server is a master.")
               .flags(STALE, NO_ASYNC_LOADING),
@@ -57,14 +63,26 @@ final class ReplicationCommands {
   private static final int MAX_TRANSFERS = 2;
 
   private static final Reply NO_REPLICAS =
-      Reply.error(
-          "ERR Flotilla has no replication stream, so a Redis replica cannot follow it; to get an RDB file, run 'redis-cli --rdb FILE'");
+      Reply.error("ERR a Redis replica needs feature level 6; run 'flotilla upgrade finalize'");
+
+  /** Any other announced host is ignored, because INFO, the log and metrics show it. */
+  private static final Pattern HOST = Pattern.compile("[\\w.:%-]+");
 
   /** What a client has declared with REPLCONF. */
   private static final class Options implements SessionFeature {
     boolean isReplica;
     boolean fileOnly;
+    boolean acceptsMarker;
+    boolean acceptsNewId;
+    long port;
+    String host = "";
     Content content = Content.ALL;
+
+    String address(String remote) {
+      int colon = remote.lastIndexOf(':');
+      return (host.isEmpty() ? remote.substring(0, colon) : host)
+          + (port == 0 ? remote.substring(colon) : ":" + port);
+    }
 
     static Options of(Session session) {
       return session.feature(Options.class, unused -> new Options());
@@ -82,9 +100,11 @@ final class ReplicationCommands {
         .flags(ADMIN, NOSCRIPT);
   }
 
-  static void bind(Bindings bindings, RdbExport export) {
+  static void bind(Bindings bindings, NodeInfo node) {
+    Semaphore transfers = new Semaphore(MAX_TRANSFERS, true);
     bindings
-        .run("sync", new Sync(export, new Semaphore(MAX_TRANSFERS, true)))
+        .run("sync", new Sync(node, transfers, false))
+        .run("psync", new Sync(node, transfers, true))
         .inOrder("replconf", CommandUtils.prompt(ReplicationCommands::configure))
         .inOrder("replicaof", CommandUtils.prompt(ReplicationCommands::replicaOf))
         .inOrder("slaveof", CommandUtils.prompt(ReplicationCommands::replicaOf));
@@ -108,20 +128,33 @@ final class ReplicationCommands {
     if (argv.length % 2 == 0) {
       return RedisErrors.SYNTAX;
     }
+    ReplicaFeed feed = session.featureIfUsed(ReplicaFeed.class);
+    if (feed != null) {
+      if (argv.length > 2 && Ascii.equalsIgnoreCase(argv[1], "ACK") && Integers.isStrict(argv[2])) {
+        feed.acknowledge(Integers.parseStrict(argv[2]));
+      }
+      return Reply.OK; // It is not sent.
+    }
     Options options = Options.of(session);
     try {
       for (int i = 1; i < argv.length; i += 2) {
         byte[] value = argv[i + 1];
         switch (CommandUtils.upper(argv[i])) {
           case "LISTENING-PORT" -> {
-            integer(value);
+            options.port = integer(value);
             options.isReplica = true;
           }
           case "RDB-ONLY" -> options.fileOnly = flag(value);
           case "RDB-FILTER-ONLY" -> options.content = content(value);
           case "RDB-NO-COMPRESS", "RDB-NO-CHECKSUM" ->
               flag(value); // any reader accepts the usual file
-          case "CAPA", "IP-ADDRESS" -> {}
+          case "CAPA" -> {
+            options.acceptsMarker |= Ascii.equalsIgnoreCase(value, "EOF");
+            options.acceptsNewId |= Ascii.equalsIgnoreCase(value, "PSYNC2");
+          }
+          case "IP-ADDRESS" ->
+              options.host = HOST.matcher(shown(value)).matches() ? shown(value) : "";
+          case "VERSION" -> {}
           default ->
               throw new CommandException("ERR Unrecognized REPLCONF option: " + shown(argv[i]));
         }
@@ -158,14 +191,40 @@ final class ReplicationCommands {
     return Ascii.text(Arrays.copyOf(argument, Math.min(argument.length, 128)));
   }
 
-  private record Sync(RdbExport export, Semaphore transfers) implements CommandRunner {
+  private record Sync(NodeInfo node, Semaphore transfers, boolean isPsync)
+      implements CommandRunner {
     @Override
     public void run(Session session, ClientRequest request) {
       Options options = Options.of(session);
-      if (options.isReplica && !options.fileOnly) {
+      byte[][] argv = request.arguments();
+      boolean streams =
+          isPsync
+              || (!options.fileOnly && (options.isReplica || options.content == Content.NOTHING));
+      boolean canStream =
+          session.context().router().table().view().featureLevel() >= FeatureLevel.REDIS_REPLICAS;
+      if (session.featureIfUsed(ReplicaFeed.class) != null) {
+        request.completeWithoutReply();
+      } else if (isPsync && !Integers.isStrict(argv[2])) {
+        request.complete(RedisErrors.NOT_AN_INTEGER);
+      } else if (isPsync && argv.length > 3 && Ascii.equalsIgnoreCase(argv[3], "FAILOVER")) {
+        request.complete(Reply.error("ERR PSYNC FAILOVER can't be sent to a master."));
+      } else if (streams && canStream) {
+        Handshake handshake =
+            new Handshake(
+                options.address(session.connection().remote()),
+                isPsync ? shown(argv[1]) : null,
+                isPsync ? Integers.parseStrict(argv[2]) - 1 : 0,
+                options.acceptsMarker,
+                options.acceptsNewId,
+                options.content);
+        session
+            .feature(ReplicaFeed.class, unused -> new ReplicaFeed(session, handshake, transfers))
+            .start(request, node.redisReplicas());
+      } else if (streams && options.isReplica) {
         request.complete(NO_REPLICAS);
       } else {
-        new RdbTransfer(session, request).start(export, options.content, transfers);
+        new RdbTransfer(session)
+            .start(request, node.persistence().export(), options.content, transfers);
       }
     }
 

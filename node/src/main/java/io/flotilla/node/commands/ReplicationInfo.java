@@ -7,6 +7,9 @@ import io.flotilla.node.metadata.ClusterView.Node;
 import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.SessionContext;
+import io.flotilla.proto.admin.RedisReplica;
+import io.flotilla.proto.admin.RedisReplicaState;
+import io.flotilla.proto.json.JsonMapping;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -81,9 +84,34 @@ final class ReplicationInfo {
                   each.offset(),
                   each.lagSeconds()));
     }
+    redisReplicas(field);
     field.accept("master_failover_state", "no-failover");
     field.accept("master_replid", (routes.view().clusterId() + "0".repeat(40)).substring(0, 40));
     field.accept("master_repl_offset", offset);
+  }
+
+  /** Redis's Sentinel would promote a replica that is listed under Redis's own field names. */
+  private void redisReplicas(BiConsumer<String, Object> field) {
+    List<RedisReplica> replicas = nodeInfo.redisReplicas().status();
+    field.accept(
+        "connected_redis_replicas",
+        replicas.stream()
+            .filter(each -> each.getState() != RedisReplicaState.REDIS_REPLICA_STATE_DISCONNECTED)
+            .count());
+    for (int i = 0; i < replicas.size(); i++) {
+      RedisReplica each = replicas.get(i);
+      int colon = each.getAddress().lastIndexOf(':');
+      field.accept(
+          "redis_replica" + i,
+          "ip=%s,port=%s,state=%s,offset=%s,lag=%s,backlog=%s"
+              .formatted(
+                  each.getAddress().substring(0, colon),
+                  each.getAddress().substring(colon + 1),
+                  JsonMapping.enumName(each.getState().getValueDescriptor()),
+                  each.getAcknowledgedOffset(),
+                  each.getLagMillis() / 1000,
+                  each.getOffset() - each.getAcknowledgedOffset()));
+    }
   }
 
   private void replicaInfo(long nowMillis, BiConsumer<String, Object> field) {

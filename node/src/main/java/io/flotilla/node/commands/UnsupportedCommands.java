@@ -25,8 +25,6 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
     register(
         "the metadata group places replicas; see 'flotilla shards' and 'flotilla rebalance'",
         "cluster|replicate");
-    register(
-        "there is no replication stream; to get an RDB file, run 'flotilla backup FILE'", "psync");
     register("leaders are elected; see 'flotilla transfer-leader'", "failover", "cluster|failover");
     register(
         "a node joins with 'flotilla node add', and leaves with 'flotilla node remove'",
@@ -89,7 +87,7 @@ public final class UnsupportedCommands implements SessionContext.Unsupported {
         "replicaof",
         "slaveof",
         "cluster|saveconfig");
-    register("it needs feature level 6; run 'flotilla upgrade finalize'", "ft.alter");
+    register("it needs feature level 6; run 'flotilla upgrade finalize'", "ft.alter", "psync");
     // Only at the cluster port: see PortGate.
     register("a cluster has one database", "swapdb");
   }

@@ -678,6 +678,16 @@ public final class ConfigKeys {
               "MiB of log between a shard's snapshots, or the last one's size if larger.",
               "Limits disk usage, since full entries are large."));
 
+  public static final ConfigKey<Integer> PSYNC_BACKLOG_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "psync.backlog-mebibytes",
+              1024,
+              1,
+              1_000_000,
+              "MiB of its stream that a Redis replica may leave unacknowledged, before it must synchronize fully.",
+              "Limits disk usage. It must hold the writes during a full synchronization."));
+
   public static final ConfigKey<Integer> ARCHIVE_MAX_BACKLOG_MEBIBYTES =
       key(
           ConfigKey.integer(

@@ -73,6 +73,12 @@ public enum MemoryUse {
   /** The output of snapshots and slot exports that has not spilled to disk, and uploads. */
   SNAPSHOTS(Kind.CLIENT),
 
+  /** The change records that the streams of Redis replicas have not received or merged. */
+  CHANGE_RECORDS(Kind.URGENT),
+
+  /** The backlogs of those streams that have not spilled to disk. */
+  REPLICA_BACKLOGS(Kind.CLIENT),
+
   /** The large values that imports and backups decode. */
   IMPORTS(Kind.CLIENT),
 

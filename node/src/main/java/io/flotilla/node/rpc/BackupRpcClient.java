@@ -48,7 +48,7 @@ public final class BackupRpcClient implements BackupRpc {
     this.nodeClient = nodeClient;
   }
 
-  private <R> R invoke(Node node, Duration timeout, Function<NodeLinkBlockingStub, R> call)
+  <R> R invoke(Node node, Duration timeout, Function<NodeLinkBlockingStub, R> call)
       throws IOException {
     try {
       return call.apply(nodeClient.probe(NodeRpcClient.admin(node), timeout));
@@ -65,8 +65,7 @@ public final class BackupRpcClient implements BackupRpc {
    * Passes each message to {@code output}. Always cancels the call on exit so that the other node
    * stops too.
    */
-  private <M> void stream(
-      Node node, Function<NodeLinkBlockingStub, Iterator<M>> call, Consumer<M> output)
+  <M> void stream(Node node, Function<NodeLinkBlockingStub, Iterator<M>> call, Consumer<M> output)
       throws IOException {
     Context.CancellableContext context = Context.current().fork().withCancellation();
     Context before = context.attach();

@@ -18,4 +18,5 @@ public record LocalNode(
     BackupHandler backup,
     MigrationHandler migration,
     SettingsHandler settings,
-    TransactionHandler transactions) {}
+    TransactionHandler transactions,
+    ChangeHandler changes) {}

@@ -127,6 +127,7 @@ final class LocalStatusHandler implements StatusHandler {
             .setHeapUsedBytes(runtime.totalMemory() - runtime.freeMemory())
             .setHeapMaxBytes(runtime.maxMemory())
             .setClientConnections(clients.count())
+            .addAllRedisReplicas(state.redisReplicas().status())
             .setHttpTls(config.of(ConfigKeys.TLS_HTTP))
             .setEventLoops(ClientServer.eventLoopCount(config))
             .setPid(ProcessHandle.current().pid());

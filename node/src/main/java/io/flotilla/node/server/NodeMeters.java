@@ -134,6 +134,7 @@ final class NodeMeters implements AutoCloseable {
     forwarding(clientServer.sessionContext());
     transactions.registerNode();
     new SearchMeters(metrics, nodeInfo::searchIndexes).register();
+    new RedisReplicaMeters(metrics, nodeInfo.redisReplicas()).register();
     Map<String, ToLongFunction<String>> commandGroups = new TreeMap<>();
     for (BoundCommand entry : clientServer.sessionContext().registry().entries()) {
       commandGroups.put(entry.command().group(), f -> 0);

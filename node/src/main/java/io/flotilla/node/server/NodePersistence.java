@@ -18,13 +18,16 @@ import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.proto.admin.BackupRequest;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -84,16 +87,26 @@ final class NodePersistence implements RdbExport {
   }
 
   private void backUp(ClusterContext cluster, Consumer<ByteString> output) throws BackupException {
-    new ClusterBackup(
-            BackupRequest.getDefaultInstance(),
-            () -> cluster.state().get().toBuilder().clearUsers().clearSettings().build(),
-            cluster::leaderOf,
-            new BackupRpcClient(rpc.grpc()),
-            executor,
-            NodeRuntimeState.VERSION,
-            System::currentTimeMillis,
-            part -> output.accept(part.getData()))
-        .run();
+    Supplier<MetadataState> metadata =
+        () -> cluster.state().get().toBuilder().clearUsers().clearSettings().build();
+    backupOf(rpc, executor, metadata, output).run();
+  }
+
+  /** Prepares a backup for a Redis client. The node must belong to a cluster. */
+  static ClusterBackup backupOf(
+      ClusterClients rpc,
+      ExecutorService executor,
+      Supplier<MetadataState> metadata,
+      Consumer<ByteString> output) {
+    return new ClusterBackup(
+        BackupRequest.getDefaultInstance(),
+        metadata,
+        Objects.requireNonNull(rpc.context())::leaderOf,
+        new BackupRpcClient(rpc.grpc()),
+        executor,
+        NodeRuntimeState.VERSION,
+        System::currentTimeMillis,
+        part -> output.accept(part.getData()));
   }
 
   private void save(DumpFile file) throws IOException {

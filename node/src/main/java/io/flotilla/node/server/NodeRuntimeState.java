@@ -1,6 +1,7 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.search.IndexReports;
 import io.flotilla.node.search.ReplicaIndexStatus;
@@ -32,6 +33,7 @@ final class NodeRuntimeState {
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
+  private volatile @Nullable RedisReplicas redisReplicas;
   private volatile LongSupplier archiveLag = () -> 0;
   private volatile Supplier<List<ReplicaIndexStatus>> searchStatus = List::of;
 
@@ -109,6 +111,15 @@ final class NodeRuntimeState {
 
   List<LocalIndex> searchIndexes() {
     return searchStatus.get().stream().map(IndexReports::of).toList();
+  }
+
+  void setRedisReplicas(RedisReplicas value) {
+    redisReplicas = value;
+  }
+
+  /** Set before any port opens. */
+  RedisReplicas redisReplicas() {
+    return Objects.requireNonNull(redisReplicas);
   }
 
   void setCoordinator(NodeCoordinator value) {

@@ -234,5 +234,6 @@ final class PeriodicTasks {
     peers.probePeers(m.metadata().log().leader() == null || m.isLeaving());
     users.follow(state, sessions.clients());
     backupSnapshots.releaseIdle();
+    m.shards().changeLogs().trim();
   }
 }

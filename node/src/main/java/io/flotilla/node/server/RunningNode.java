@@ -45,6 +45,8 @@ import io.flotilla.node.peer.MemoryReportFrames;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.ProgressFrames;
 import io.flotilla.node.peer.ReadIndexFrames;
+import io.flotilla.node.psync.RedisReplicas;
+import io.flotilla.node.psync.StreamEnvironment;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.raft.LeaderBalancer;
 import io.flotilla.node.raft.RaftHost;
@@ -61,6 +63,7 @@ import io.flotilla.node.rollback.CopyGuard;
 import io.flotilla.node.rollback.DirectoryHistory;
 import io.flotilla.node.rollback.RollbackDetector;
 import io.flotilla.node.rpc.ArchiveRpcClient;
+import io.flotilla.node.rpc.ChangeRpcClient;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -343,6 +346,24 @@ public final class RunningNode implements AutoCloseable {
       archive =
           new NodeArchive(
               config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots, heap);
+      LocalChangeHandler changes = new LocalChangeHandler(state, member);
+      ClusterClients clients = rpc;
+      DiskGuard guard = disk;
+      state.setRedisReplicas(
+          resources.push(
+              new RedisReplicas(
+                  new StreamEnvironment(
+                      self.getId(),
+                      () -> member.member().metadata().state(),
+                      new ChangeRpcClient(self.getId(), changes, rpc),
+                      (metadata, output) ->
+                          NodePersistence.backupOf(clients, calls, metadata, output),
+                      calls,
+                      heap.pool(),
+                      directory.path(),
+                      () -> !guard.isNearlyLow(),
+                      (long) config.of(ConfigKeys.PSYNC_BACKLOG_MEBIBYTES) << 20,
+                      System::nanoTime))));
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
       clientServer.sessionContext().replyMemory().limitBuffers(process.replyBytes());
@@ -367,7 +388,8 @@ public final class RunningNode implements AutoCloseable {
               new LocalBackupHandler(member, backupSnapshots, movers),
               migration,
               new LocalSettingsHandler(config, clientServer.users()),
-              new LocalTransactionHandler(member, state, views));
+              new LocalTransactionHandler(member, state, views),
+              changes);
       plainPort =
           plain.isEmpty()
               ? null

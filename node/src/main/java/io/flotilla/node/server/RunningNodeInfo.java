@@ -12,6 +12,7 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderZone;
 import io.flotilla.node.peer.PeerCounters;
+import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.search.IndexReports;
 import io.flotilla.node.shard.LocalShards;
@@ -325,6 +326,11 @@ final class RunningNodeInfo implements NodeInfo {
   @Override
   public Persistence persistence() {
     return persistence;
+  }
+
+  @Override
+  public RedisReplicas redisReplicas() {
+    return state.redisReplicas();
   }
 
   @Override

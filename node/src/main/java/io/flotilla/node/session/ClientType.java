@@ -5,7 +5,7 @@ public enum ClientType {
   NORMAL,
   /** Never used by a client here, because replicas follow the Raft log. */
   MASTER,
-  /** As {@link #MASTER}. */
+  /** A client that receives an RDB file or a replication stream. */
   REPLICA,
   /** A client with at least one subscription. */
   PUBSUB

@@ -257,7 +257,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     }
   }
 
-  /** Subscribers and monitors are exempt from the idle timeout. */
+  /** Subscribers, monitors and replicas are exempt from the idle timeout. */
   private boolean isIdleTooLong(long nowNanos) {
     long seconds = context.settings().timeoutSeconds();
     return seconds > 0
@@ -265,7 +265,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
         && !dispatcher.holdsRequest()
         && !closed
         && !client.isMonitoring()
-        && client.type() != ClientType.PUBSUB
+        && client.type() == ClientType.NORMAL
         && client.idleNanos(nowNanos) > TimeUnit.SECONDS.toNanos(seconds);
   }
 
@@ -504,7 +504,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * Like {@link #push}, but sent only by {@link #flushPushes}. For sending many messages at once.
    */
   public void queuePush(Reply reply) {
-    if (!closed && !waits.has(Reason.CLOSING)) {
+    if (acceptsPushes()) {
       replyQueue.push(reply, null);
     }
   }
@@ -514,9 +514,13 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    * depend on them, so that it is sent together with the reply to the write that caused it.
    */
   public void queuePushAbout(List<byte[]> keys, Reply reply) {
-    if (!closed && !waits.has(Reason.CLOSING)) {
+    if (acceptsPushes()) {
       replyQueue.push(reply, keys);
     }
+  }
+
+  private boolean acceptsPushes() {
+    return !closed && !waits.has(Reason.CLOSING) && client.type() != ClientType.REPLICA;
   }
 
   /** Keeps replies from overtaking the source's pushes. A session has one source. Thread-safe. */

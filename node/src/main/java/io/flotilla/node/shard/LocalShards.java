@@ -78,6 +78,7 @@ public final class LocalShards implements AutoCloseable {
   final WriteGate gate;
   final ChunkMemory chunks;
   final LockWaitMemory lockWaitMemory;
+  private final ChangeLogs changeLogs;
   private final HeapPlan heap;
   final ProposalCounters counters = new ProposalCounters();
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
@@ -138,6 +139,7 @@ public final class LocalShards implements AutoCloseable {
     this.clocks = clocks;
     this.heap = heap;
     this.lockWaitMemory = new LockWaitMemory(heap.pool());
+    this.changeLogs = new ChangeLogs(heap.pool(), clocks.nanoTime());
     this.chunks = new ChunkMemory(heap);
     this.checkPacer = new CheckPacer(clocks.nanoTime().getAsLong());
     this.gate = new WriteGate(home, settings, clocks.nanoTime());
@@ -158,6 +160,11 @@ public final class LocalShards implements AutoCloseable {
 
   public HeapPlan heap() {
     return heap;
+  }
+
+  /** The change records for Redis replicas. */
+  public ChangeLogs changeLogs() {
+    return changeLogs;
   }
 
   int replicaCount() {

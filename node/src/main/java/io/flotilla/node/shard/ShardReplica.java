@@ -105,6 +105,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ReadIndexCoordinator.Queue queue;
   private final ReplicaReads replicaReads;
   private final ReplicaCopies copies;
+  private final ChangeLogs.Log changeLog;
   private final LocalReader localReader;
 
   private final BlockedRequests blocked;
@@ -211,6 +212,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.reader = new ShardReader(this, loop, machine, node);
     this.residency = new ShardResidency(this, machine, reader, node);
     this.queue = new ReadIndexCoordinator.Queue(log, reader, settings);
+    this.changeLog = node.changeLogs().open(log.group());
     this.copies = new ReplicaCopies(loop, machine, progress);
     this.leases =
         new ShardLeases(
@@ -417,6 +419,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   @Override
   public long blockedBytes() {
     return blocked.bytes();
+  }
+
+  /** Makes it apply each entry as soon as that is committed, for a few seconds. Thread-safe. */
+  public void expectChangeReads() {
+    progress.readBriefly();
   }
 
   /** The source of copies of its keys. */
@@ -726,6 +733,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     events.begin(own != null || term == ledTerm);
     machine.repliesNeeded(blocked.bytes() > 0);
     reservations.limit();
+    changeLog.beforeEntry(index, machine.changes());
     switch (own) {
       case WriteBatch batch -> apply(term, index, batch);
       case ControlProposal control -> {
@@ -742,6 +750,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
         }
       }
     }
+    changeLog.afterEntry(index, machine.changes());
     events.end();
     if (!keepsReplies && machine.keptReplies().bytes() > 0) {
       keepsReplies = true;
@@ -878,6 +887,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   @Override
   public void pass(long term, long index) {
     machine.skip(term, index);
+    changeLog.passed(index);
     chunkSender.onApplied(machine);
     machine.effects().release();
     reader.applied();
@@ -958,6 +968,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     checking = false;
     hasOpenTransactions = machine.transactions().hasOpen();
     residency.loaded();
+    changeLog.restored(position.index());
     chunkSender.onApplied(machine);
     evictor.endRestore();
     publish();
@@ -1091,6 +1102,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   private void closeOnLoop() {
     evictor.close();
+    changeLog.close();
     chunkSender.close();
     reader.close();
     freezer.close();

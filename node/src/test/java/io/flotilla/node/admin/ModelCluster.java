@@ -10,6 +10,7 @@ import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.BackupHandler;
+import io.flotilla.node.rpc.ChangeHandler;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ConsistencyCheckHandler;
 import io.flotilla.node.rpc.DivergenceReportHandler;
@@ -64,6 +65,7 @@ import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import io.flotilla.testing.TestPorts;
 import java.io.IOException;
+import java.lang.reflect.Proxy;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.time.Duration;
@@ -93,6 +95,15 @@ import org.jspecify.annotations.Nullable;
 final class ModelCluster implements AutoCloseable {
   static final GroupId METADATA = new GroupId(new UUID(1, 1));
   static final String CLUSTER = "c".repeat(40);
+
+  private static final ChangeHandler NO_CHANGES =
+      (ChangeHandler)
+          Proxy.newProxyInstance(
+              ChangeHandler.class.getClassLoader(),
+              new Class<?>[] {ChangeHandler.class},
+              (proxy, method, arguments) -> {
+                throw new UnsupportedOperationException("the model has no Redis replicas");
+              });
 
   /** A group's state, shared by all its members. */
   static final class Group {
@@ -282,7 +293,8 @@ final class ModelCluster implements AutoCloseable {
               .setHttp(endpoint)
               .setFeatureLevel(1)
               .build();
-      LocalNode local = new LocalNode(this, this, this, this, this, this, this, this, this, this);
+      LocalNode local =
+          new LocalNode(this, this, this, this, this, this, this, this, this, this, NO_CHANGES);
       this.clients = new ClusterClients(this, this, this, nodeClient, executor);
       AdminService service =
           new AdminService(

@@ -13,7 +13,6 @@ import io.flotilla.statemachine.transcripts.BareMachine;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
-import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -119,7 +118,7 @@ final class BackupMemoryTest {
     }
     return LocalBackupSnapshots.countKeys(
         () -> new ByteArrayInputStream(snapshot.toByteArray()),
-        List.of(),
+        KeySelection.VISIBLE,
         new CommittedEffects(),
         memory,
         CutCount.newBuilder(),

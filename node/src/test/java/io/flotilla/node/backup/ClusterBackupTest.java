@@ -139,7 +139,7 @@ final class ClusterBackupTest {
     AtomicInteger reports = new AtomicInteger();
 
     SnapshotKeyReader.of(
-            List.of(SlotRange.getDefaultInstance()),
+            new KeySelection(List.of(SlotRange.getDefaultInstance()), false),
             new CommittedEffects(),
             BackupMemory.unlimited(),
             (database, key, value, expiresAtMillis) -> keys.incrementAndGet(),
@@ -175,7 +175,7 @@ final class ClusterBackupTest {
     ByteArrayOutputStream exported = new ByteArrayOutputStream();
     LocalBackupSnapshots.exportKeys(
         () -> new ByteArrayInputStream(snapshot.toByteArray()),
-        List.of(),
+        KeySelection.VISIBLE,
         new CommittedEffects(),
         BackupMemory.unlimited(),
         false,

@@ -396,7 +396,7 @@ final class TransactionBackupTest {
       output.accept(
           LocalBackupSnapshots.countKeys(
               replica.source(),
-              List.of(),
+              KeySelection.VISIBLE,
               replica.effects,
               BackupMemory.unlimited(),
               CutCount.newBuilder(),
@@ -408,7 +408,12 @@ final class TransactionBackupTest {
         throws IOException {
       Replica replica = replica(request);
       LocalBackupSnapshots.exportKeys(
-          replica.source(), List.of(), replica.effects, BackupMemory.unlimited(), false, output);
+          replica.source(),
+          KeySelection.VISIBLE,
+          replica.effects,
+          BackupMemory.unlimited(),
+          false,
+          output);
     }
 
     @Override

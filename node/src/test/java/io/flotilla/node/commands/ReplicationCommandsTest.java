@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -102,10 +103,12 @@ final class ReplicationCommandsTest {
 
   @Test
   void replicaGetsNoFileThatWouldGoStale() {
+    node.featureLevel = FeatureLevel.REDIS_REPLICAS - 1;
+    node.publish(1);
     try (RespClient client = node.connect()) {
       client.expect("REPLCONF listening-port 6380", "OK");
-      assertThat(client.call("PSYNC ? -1")).contains("no replication stream");
-      assertThat(client.call("SYNC")).contains("no replication stream");
+      assertThat(client.call("PSYNC ? -1")).contains("feature level 6");
+      assertThat(client.call("SYNC")).contains("feature level 6");
     }
   }
 

@@ -35,6 +35,8 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.migration.MovingCluster;
 import io.flotilla.node.migration.SlotOperations;
+import io.flotilla.node.psync.FakeSources;
+import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.node.pubsub.MessageSender;
 import io.flotilla.node.pubsub.PlainPubSub;
 import io.flotilla.node.pubsub.PlainRelay;
@@ -162,6 +164,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
           new BackgroundJob(
               "log compaction", () -> {}, Thread::startVirtualThread, wallMillis::get),
           false);
+
+  private final RedisReplicas redisReplicas = new RedisReplicas(new FakeSources().environment());
 
   /** The nodes that are not online. */
   public final Map<NodeId, Health> health = new ConcurrentHashMap<>(Map.of(C, Health.FAIL));
@@ -596,6 +600,11 @@ public final class TestNode implements AutoCloseable, NodeInfo {
   @Override
   public Persistence persistence() {
     return persistence;
+  }
+
+  @Override
+  public RedisReplicas redisReplicas() {
+    return redisReplicas;
   }
 
   @Override

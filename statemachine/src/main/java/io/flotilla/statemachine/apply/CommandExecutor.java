@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.changes.ChangeRecorder;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.Command;
@@ -61,6 +62,7 @@ final class CommandExecutor {
   private final EntryUsage entryUsage = new EntryUsage();
   private final EntryUsage waitersUsage = new EntryUsage();
   private final ReadCost lastRead = new ReadCost();
+  private final ChangeRecorder changes = new ChangeRecorder();
   private final DeterministicRandom random = new DeterministicRandom(0);
   private final ScriptService scripts;
   private final LockChecks locks;
@@ -159,6 +161,10 @@ final class CommandExecutor {
 
   LockChecks locks() {
     return locks;
+  }
+
+  ChangeRecorder changes() {
+    return changes;
   }
 
   ScriptRedirection redirection() {
@@ -287,6 +293,7 @@ final class CommandExecutor {
   /** Charges the item that has run to its entry. */
   void end() {
     entryUsage.charge(context.meter());
+    changes.endItem();
   }
 
   /**
@@ -554,6 +561,7 @@ final class CommandExecutor {
     long unchargedBytes = databases.bytes() - meter.grownBytes();
     Reply reply = run(command, argv);
     databases.endCommand();
+    changes.endCommand(command, scope.database(), argv, reply instanceof Reply.Error);
     long grownBytes = databases.bytes() - meter.grownBytes() - unchargedBytes;
     meter.endCommand(reply, grownBytes);
     loadedBytes += BulkLoadCommands.contains(command) ? grownBytes : 0;

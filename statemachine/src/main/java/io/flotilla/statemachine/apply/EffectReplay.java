@@ -82,6 +82,7 @@ final class EffectReplay {
     databases.events(events == null ? executor.observer() : KeyspaceEventListener.NO_OP);
     Reply reply = DirectCalls.run(context, command, call);
     databases.events(executor.observer());
+    executor.changes().endCommand(command, call.database(), argv, reply instanceof Reply.Error);
     if (events != null) {
       events.forEach(each ->
           databases.at(call.database()).notifyEvent(each.eventClass(), each.name(), argv[1]));

@@ -97,6 +97,7 @@ final class ScriptRedirection implements UndoRecord.Limit {
     } catch (Redirected redirected) {
       state.databases().undo();
       executor.observer().undone();
+      executor.changes().undone();
       return Reply.NoReply.NEEDS_COORDINATOR;
     } finally {
       active = false;

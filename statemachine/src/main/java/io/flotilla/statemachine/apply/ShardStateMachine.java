@@ -8,6 +8,7 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.changes.ChangeRecorder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
@@ -157,6 +158,7 @@ public final class ShardStateMachine {
     state.replicatedTimeMillis = Math.max(state.replicatedTimeMillis, entry.timestampMillis());
     databases.beginWrite(state.replicatedTimeMillis, state.version());
     state.chunkedCommands.dropAbandoned(state.replicatedTimeMillis);
+    executor.changes().beginEntry(databases, state.ownership::servedCount);
     executor.beginEntry(
         entry instanceof LogEntry.Batch batch && batch.budget() != null
             ? batch.order().restrict(batch.budget())
@@ -221,7 +223,11 @@ public final class ShardStateMachine {
         }
       }
       case LogEntry.Own own -> own.slots().forEach(state.ownership::own);
-      case LogEntry.Check check -> scans.beginCheck(check.checkId(), state);
+      case LogEntry.Check check -> {
+        scans.beginCheck(check.checkId(), state);
+        executor.changes().decided(state.transactions.records().keySet());
+        moves.recordFreeze();
+      }
       case LogEntry.Settle settle -> {
         if (state.settings.update(settle.version(), settle.settings(), state.featureLevel)) {
           rebind();
@@ -599,6 +605,11 @@ public final class ShardStateMachine {
   /** The source of the search indexes. */
   public StoredValues storedValues() {
     return storedValues;
+  }
+
+  /** The source of change records for Redis replicas. */
+  public ChangeRecorder changes() {
+    return executor.changes();
   }
 
   /** The shard's slot migration handler. */

@@ -148,6 +148,7 @@ public final class SlotMoves {
   private void importRecords(MoveStep.Copy copy) {
     Databases databases = databases();
     databases.events(KeyspaceEventListener.NO_OP);
+    executor.changes().listen(false);
     databases.hide(SlotSet.NONE);
     databases.beginWrite(0, state.version()); // before all expiration times
     databases.accessStats().setTime(state.replicatedTimeMillis);
@@ -167,6 +168,7 @@ public final class SlotMoves {
     }
     databases.hide(state.moving.slots());
     databases.events(executor.observer());
+    executor.changes().listen(true);
   }
 
   private void freeze(long number, MoveStep.Freeze freeze) {
@@ -184,6 +186,7 @@ public final class SlotMoves {
               .addAllSlots(freeze.getSlotsList())
               .setFrozenAtMillis(state.replicatedTimeMillis));
       state.ownership.setServed(slots, false);
+      executor.changes().frozen(number, slots);
       databases().hide(slots);
     }
   }
@@ -207,8 +210,16 @@ public final class SlotMoves {
           .ranges((first, last) -> new LogEntry.SlotRange(first, last, epoch))
           .forEach(state.ownership::own);
       databases().arrived(slots, state.version());
+      executor.changes().arrived(number, slots);
     }
     end(number);
+  }
+
+  /** Repeats the change record of a freeze, for a Redis replica that starts at this entry. */
+  void recordFreeze() {
+    if (state.moving.current().getPhase() == Phase.PHASE_FROZEN) {
+      executor.changes().frozen(state.moving.current().getNumber(), state.moving.slots());
+    }
   }
 
   /** Ends the migration and drops any keys that are still hidden. */

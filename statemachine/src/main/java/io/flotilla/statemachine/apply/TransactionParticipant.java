@@ -11,6 +11,7 @@ import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.DataType;
+import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.BatchItem;
@@ -25,6 +26,7 @@ import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -193,6 +195,7 @@ public final class TransactionParticipant {
             lock.keys(),
             lock.databases());
     holder.activity++;
+    executor.changes().locked(lock.id());
     holder.lastLock = reserved.atLock(executor.meter().limits(), databases.bytes());
     return new StepResult.Locked(
             holder.timeMillis,
@@ -269,11 +272,21 @@ public final class TransactionParticipant {
     if (recordsSteps()) {
       decide.others().values().forEach(effects -> effects.forEach(this::recordFlush));
     }
-    return finish(id, decide.own());
+    List<ShardId> others = new ArrayList<>(decide.others().keySet());
+    others.removeIf(other -> decide.others().getOrDefault(other, Effects.NONE).isEmpty());
+    executor.changes().beginPart(id, others);
+    Reply reply = finish(id, decide.own());
+    executor.changes().endPart();
+    return reply;
   }
 
   private Reply commit(TransactionStep.Commit commit) {
-    return finish(commit.id(), commit.effects());
+    if (state.transactions.holder(commit.id()) != null && !commit.effects().isEmpty()) {
+      executor.changes().beginPart(commit.id(), List.of());
+    }
+    Reply reply = finish(commit.id(), commit.effects());
+    executor.changes().endPart();
+    return reply;
   }
 
   private boolean recordsSteps() {

@@ -257,6 +257,9 @@ public final class FeatureLevel {
   /** From this level on, a search takes several rounds: for statistics, rows and their content. */
   public static final int SEARCH_ROUNDS = 6;
 
+  /** From this level on, every node keeps change records on request, so PSYNC is available. */
+  public static final int REDIS_REPLICAS = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 

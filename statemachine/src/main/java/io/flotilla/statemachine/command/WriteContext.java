@@ -10,8 +10,10 @@ import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.NotificationClass;
+import io.flotilla.statemachine.keyspace.WriteListener;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -110,6 +112,23 @@ public final class WriteContext extends ReadContext {
    */
   public <T extends Value> @Nullable T modify(byte[] key, DataType<T> type) {
     return keyspace().modify(key, type);
+  }
+
+  /** Returns a new value for a key that does not exist, which the command will modify. */
+  public <T extends Value> T create(byte[] key, T empty) {
+    WriteListener listener = databases().writeListener();
+    if (listener != null) {
+      listener.modifying(keyspace(), key, empty);
+    }
+    return empty;
+  }
+
+  /** Gives the command that Redis replicas run in place of this one, if it changes a key. */
+  public void propagateAs(Supplier<List<byte[]>> argv) {
+    WriteListener listener = databases().writeListener();
+    if (listener != null) {
+      listener.replaceCommand(argv);
+    }
   }
 
   /** Stores a changed or new value and keeps the TTL. Deletes an empty collection. */

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import org.jspecify.annotations.Nullable;
+
 /** Running sums over the consumer groups of one stream, so that no write has to visit them all. */
 final class ConsumerGroupTotals {
   /** The groups' part of {@link Value#footprint}. */
@@ -13,4 +15,7 @@ final class ConsumerGroupTotals {
 
   /** The number of pending entries without an owner. */
   long released;
+
+  /** The stream's listener, which its groups share. */
+  @Nullable StreamListener listener;
 }

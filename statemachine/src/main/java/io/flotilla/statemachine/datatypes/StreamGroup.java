@@ -132,6 +132,9 @@ public final class StreamGroup {
   public void setReadPosition(StreamId id, long entries) {
     lastId = id;
     entriesRead = entries;
+    if (totals.listener != null) {
+      totals.listener.positionChanged(this);
+    }
   }
 
   // ---------------------------------------------------------------- consumers
@@ -158,6 +161,9 @@ public final class StreamGroup {
     consumers.put(consumerName, number);
     consumerNameBytes += consumerName.length;
     addToTotals(1);
+    if (totals.listener != null) {
+      totals.listener.consumerAdded(this, consumerName);
+    }
     return consumer;
   }
 
@@ -232,6 +238,9 @@ public final class StreamGroup {
   public void putPending(
       StreamId id, long deliveredMillis, long deliveries, StreamConsumer consumer) {
     put(id, deliveredMillis, deliveries, consumer.number);
+    if (totals.listener != null) {
+      totals.listener.pendingChanged(this, id);
+    }
   }
 
   /** Makes an entry pending without an owner, as the last of the released entries. */
@@ -282,6 +291,9 @@ public final class StreamGroup {
     }
     pending.remove(id);
     addToTotals(1);
+    if (totals.listener != null) {
+      totals.listener.pendingChanged(this, id);
+    }
     return true;
   }
 

@@ -27,6 +27,7 @@ public final class StreamTrimmer {
   private final long length;
   private final @Nullable StreamId minId;
   private final Filter filter;
+  private boolean hasKept;
 
   /**
    * Prepares a trim.
@@ -77,7 +78,12 @@ public final class StreamTrimmer {
       boolean reached = remaining <= length || (minId != null && cursor.compareTo(minId) >= 0);
       Filter.Verdict verdict = reached ? Filter.Verdict.STOP : filter.visit(cursor.id());
       ended = verdict == Filter.Verdict.STOP;
+      hasKept |= verdict == Filter.Verdict.KEEP;
       if (verdict == Filter.Verdict.REMOVE) {
+        StreamListener listener = stream.listener();
+        if (hasKept && listener != null) {
+          listener.trimmedAfterGap(cursor.id());
+        }
         remaining--;
         add(runs, cursor.at - block.start, cursor.end() - cursor.at);
       }

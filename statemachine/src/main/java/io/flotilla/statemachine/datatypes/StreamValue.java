@@ -271,6 +271,9 @@ public final class StreamValue implements Value {
     lastId = id;
     newest = id;
     entriesAdded++;
+    if (groupTotals.listener != null) {
+      groupTotals.listener.added(id, fieldsAndValues);
+    }
   }
 
   /**
@@ -308,7 +311,20 @@ public final class StreamValue implements Value {
     if (id.isAfter(maxDeletedId)) {
       maxDeletedId = id;
     }
+    if (groupTotals.listener != null) {
+      groupTotals.listener.deleted(id);
+    }
     return true;
+  }
+
+  /** Sets the listener for changes, or none. A copy has none. */
+  public void listener(@Nullable StreamListener listener) {
+    groupTotals.listener = listener;
+  }
+
+  /** The listener for changes. */
+  public @Nullable StreamListener listener() {
+    return groupTotals.listener;
   }
 
   /** Removes entries from a block, and the block itself if it becomes empty. */

@@ -143,6 +143,16 @@ public final class Databases {
     shared.changeListener = listener;
   }
 
+  /** Sets the listener for the changes that Redis replicas repeat; null for none. */
+  public void writeListener(@Nullable WriteListener listener) {
+    shared.writeListener = listener;
+  }
+
+  /** The listener from {@link #writeListener(WriteListener)}. */
+  public @Nullable WriteListener writeListener() {
+    return shared.writeListener;
+  }
+
   void storeListener(StoredValues.@Nullable Listener listener) {
     shared.storeListener = listener;
   }
@@ -162,6 +172,9 @@ public final class Databases {
     keyspaces[one].replaceDatabase(one);
     keyspaces[other].replaceDatabase(other);
     shared.events.cleared();
+    if (shared.writeListener != null) {
+      shared.writeListener.swapped(one, other);
+    }
     if (shared.storeListener != null && (one == FIRST || other == FIRST)) {
       shared.storeListener.replaced();
     }

@@ -171,6 +171,9 @@ public final class Keyspace {
     notifyEvent(eventClass, event, key);
     if (!fields.isEmpty()) {
       shared.events.onFieldEvent(database, event, key, fields);
+      if (shared.writeListener != null) {
+        shared.writeListener.fieldsChanged(fields);
+      }
     }
   }
 
@@ -241,6 +244,12 @@ public final class Keyspace {
   public void countLookup(byte[] key) {
     KeyEntry entry = find(key);
     reportLookup(key, entry != null && isLive(entry));
+  }
+
+  /** Returns a key as it is stored, or null. Unlike a lookup, this has no effect at all. */
+  public @Nullable StoredKey stored(byte[] key) {
+    KeyEntry entry = find(key);
+    return entry == null ? null : new StoredKey(entry.value(hash), entry.keyExpiresAtMillis());
   }
 
   /** Whether the key exists. */
@@ -450,6 +459,9 @@ public final class Keyspace {
         && !(value instanceof StringValue string && !string.isChangedInPlace())) {
       shared.copies.modifying(this, key, value);
     }
+    if (shared.writeListener != null) {
+      shared.writeListener.modifying(this, key, value);
+    }
     return value;
   }
 
@@ -468,6 +480,7 @@ public final class Keyspace {
     if (value.isEmpty()) {
       notifyEvent(eventClass, event, key, fields);
       if (entry != null) {
+        reportChanged(key);
         delete(key, entry, NotificationClass.GENERIC, "del");
       }
       return;
@@ -516,6 +529,7 @@ public final class Keyspace {
   private void overwrite(
       byte[] key, KeyEntry entry, Value value, long expiresAtMillis, long version) {
     beforeWrite(key, entry);
+    reportChanged(key);
     if (walks.anyRunning() && !entry.holds(value)) {
       walks.removed(entry);
     }
@@ -601,6 +615,7 @@ public final class Keyspace {
     if (entry == null) {
       return false;
     }
+    reportChanged(key);
     delete(key, entry, eventClass, event);
     return true;
   }
@@ -616,6 +631,7 @@ public final class Keyspace {
     }
     Value value = entry.value(hash);
     beforeModifying(key, entry);
+    reportChanged(key);
     unlink(key, entry);
     return value;
   }
@@ -633,6 +649,7 @@ public final class Keyspace {
     accessStats.maybeRecordAccess(entry, key);
     schedule(key, entry, entry.keyExpiresAtMillis(), expiresAtMillis);
     entry.version(shared.version);
+    reportChanged(key);
     notifyEvent(NotificationClass.GENERIC, event, key);
     return true;
   }
@@ -642,6 +659,8 @@ public final class Keyspace {
    */
   public void clear(java.util.function.IntPredicate slots) {
     shared.undo.drop();
+    WriteListener listener = shared.writeListener;
+    boolean listsKeys = listener != null && listener.flushing(this);
     boolean addsTombstones = shared.exactWatch && keys <= Tombstones.MAX_FLUSHED_KEYS;
     if (shared.exactWatch && !addsTombstones) {
       shared.tombstones.markIncomplete(database, shared.version);
@@ -649,7 +668,12 @@ public final class Keyspace {
     for (int slot = nextSlotWithKeys(0); slot < HashSlot.COUNT; slot = nextSlotWithKeys(slot + 1)) {
       if (slots.test(slot)) {
         if (addsTombstones) {
-          addTombstones(table(slot));
+          forEachEntry(
+              table(slot),
+              entry -> shared.tombstones.add(database, hash.hash(entry.key()), versionOf(entry)));
+        }
+        if (listener != null && listsKeys) {
+          forEachEntry(table(slot), entry -> listener.removed(this, entry.key()));
         }
         clearSlot(slot);
       }
@@ -668,11 +692,10 @@ public final class Keyspace {
     reportVacated();
   }
 
-  private void addTombstones(SlotTable table) {
+  private static void forEachEntry(SlotTable table, Consumer<KeyEntry> action) {
     for (KeyRange range = table.first(); range != null; range = table.after(range)) {
       for (int index = 0; index < range.size; index++) {
-        KeyEntry entry = range.at(index);
-        shared.tombstones.add(database, hash.hash(entry.key()), versionOf(entry));
+        action.accept(range.at(index));
       }
     }
   }
@@ -1076,6 +1099,9 @@ public final class Keyspace {
     shared.undo.beforeExpiringFields(hash, shared.now);
     List<byte[]> removed = hash.removeExpired(shared.now, limit);
     stats.countExpiredFields(removed.size());
+    if (shared.writeListener != null) {
+      shared.writeListener.fieldsExpired(this, key, removed);
+    }
     notifyEvent(NotificationClass.HASH, "hexpired", key, removed);
     if (hash.isEmpty()) {
       delete(key, entry, NotificationClass.GENERIC, "del");
@@ -1128,6 +1154,7 @@ public final class Keyspace {
       onlyRanges[table.slot] = null;
     }
     shared.limitWalkMemory();
+    reportChanged(key);
     notifyEvent(NotificationClass.NEW, "new", key);
     touched(key);
   }
@@ -1135,6 +1162,10 @@ public final class Keyspace {
   private void delete(byte[] key, KeyEntry entry, NotificationClass eventClass, String event) {
     beforeWrite(key, entry);
     unlink(key, entry);
+    if (shared.writeListener != null
+        && (eventClass == NotificationClass.EXPIRED || eventClass == NotificationClass.EVICTED)) {
+      shared.writeListener.removed(this, key);
+    }
     notifyEvent(eventClass, event, key);
   }
 
@@ -1201,6 +1232,12 @@ public final class Keyspace {
     if (walks.anyRunning()) {
       walks.beforeWrite(slotOf(key), entry);
       shared.limitWalkMemory();
+    }
+  }
+
+  private void reportChanged(byte[] key) {
+    if (shared.writeListener != null) {
+      shared.writeListener.changed(this, key);
     }
   }
 

@@ -33,6 +33,7 @@ final class SharedKeyspaceState {
 
   KeyspaceEventListener events = KeyspaceEventListener.NO_OP;
   @Nullable KeyChangeListener changeListener;
+  @Nullable WriteListener writeListener;
   StoredValues.@Nullable Listener storeListener;
 
   boolean countsPackedSizes;

@@ -25,6 +25,8 @@ public final class SessionCounters {
   public final LongAdder outputLimitDisconnections = new LongAdder();
   public final LongAdder evictedClients = new LongAdder();
   public final LongAdder fullSyncs = new LongAdder();
+  public final LongAdder partialSyncs = new LongAdder();
+  public final LongAdder failedPartialSyncs = new LongAdder();
 
   // The commands that entered the slow log.
   public final LongAdder slowCommands = new LongAdder();
@@ -125,6 +127,8 @@ public final class SessionCounters {
           outputLimitDisconnections,
           evictedClients,
           fullSyncs,
+          partialSyncs,
+          failedPartialSyncs,
           slowCommands,
           slowMicros,
           parked,

@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.ACCESS;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.DELETE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.Meter;
@@ -20,6 +21,7 @@ import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.stream.Stream;
 
 /** SPOP and SRANDMEMBER: pop or sample random members. */
 final class SetRandomCommands {
@@ -95,6 +97,8 @@ final class SetRandomCommands {
         set.remove(member);
         popped.add(Reply.bulk(member));
       }
+      context.propagateAs(
+          () -> Stream.concat(Stream.of(Ascii.bytes("SREM"), key), members.stream()).toList());
       if (rebuild) {
         SetValue rebuilt = SetValue.empty(context.hash(), SetValue.Form.SMALL);
         set.forEach(member -> rebuilt.add(member, context.limits()));

@@ -6,6 +6,8 @@ import static io.flotilla.statemachine.command.CommandSpec.write;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.DELETE;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.ReadContext;
@@ -85,6 +87,13 @@ final class RangeCountCommands {
     RankRange range = bounds.in(set, context.meter());
     if (range.count() > 0) {
       range.remove(context.meter(), set);
+      // A range of members depends on the encoding, unless all scores are equal.
+      context.propagateAs(() ->
+          List.of(
+              Ascii.bytes("ZREMRANGEBYRANK"),
+              key,
+              Integers.format(range.from()),
+              Integers.format(range.to() - 1)));
       context.changed(key, set, NotificationClass.SORTED_SET, event);
     }
     return Reply.integer(range.count());

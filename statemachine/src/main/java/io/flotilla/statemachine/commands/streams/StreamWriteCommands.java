@@ -97,7 +97,7 @@ final class StreamWriteCommands {
       if (!trim.createsStream()) {
         return Reply.NIL;
       }
-      stream = StreamValue.empty();
+      stream = context.create(key, StreamValue.empty());
     }
     byte[][] all = arguments.all();
     byte[][] fieldsAndValues = Arrays.copyOfRange(all, trim.idIndex() + 1, all.length);

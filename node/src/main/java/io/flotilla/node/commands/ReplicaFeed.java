@@ -1,0 +1,171 @@
+package io.flotilla.node.commands;
+
+import io.flotilla.node.backup.RdbExport.Content;
+import io.flotilla.node.psync.RedisReplicas;
+import io.flotilla.node.psync.ReplicaLink;
+import io.flotilla.node.session.ClientRequest;
+import io.flotilla.node.session.ClientType;
+import io.flotilla.node.session.Session;
+import io.flotilla.node.session.SessionFeature;
+import io.flotilla.statemachine.bytes.Ascii;
+import java.io.IOException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Sends a replication stream to a client, after an RDB file unless the client continues one. The
+ * session stays open for the client's acknowledgments, and sends neither replies nor pushes.
+ */
+final class ReplicaFeed implements SessionFeature {
+
+  private static final Logger log = LoggerFactory.getLogger(ReplicaFeed.class);
+
+  /** Redis's repl-timeout. A replica sends something every second, even while it loads a file. */
+  private static final Duration MAX_SILENCE = Duration.ofMinutes(1);
+
+  /**
+   * How the client has asked for the stream.
+   *
+   * @param replicationId null after SYNC, whose client neither reads a status line nor sends
+   *     offsets
+   * @param offset the bytes of that stream that the client has
+   * @param acceptsMarker whether it can read a file of unknown length
+   * @param acceptsNewId whether it expects the replication ID after CONTINUE
+   */
+  record Handshake(
+      String address,
+      @Nullable String replicationId,
+      long offset,
+      boolean acceptsMarker,
+      boolean acceptsNewId,
+      Content content) {
+
+    boolean isPsync() {
+      return replicationId != null;
+    }
+  }
+
+  private static final long NO_OFFSET = -1;
+
+  private final Session session;
+  private final Handshake handshake;
+  private final Semaphore permits;
+  private final RdbTransfer transfer;
+
+  /** The stream's lock can be held during a write to its file, so the loop never takes it. */
+  private final CompletableFuture<ReplicaLink> link = new CompletableFuture<>();
+
+  private final AtomicLong unreportedOffset = new AtomicLong(NO_OFFSET);
+
+  /** Creates a feed, whose file needs one of these permits. */
+  ReplicaFeed(Session session, Handshake handshake, Semaphore permits) {
+    this.session = session;
+    this.handshake = handshake;
+    this.permits = permits;
+    this.transfer = new RdbTransfer(session);
+  }
+
+  /** Takes over the connection. Call on the session's loop. */
+  void start(ClientRequest request, RedisReplicas replicas) {
+    session.client().type(ClientType.REPLICA);
+    session.mute(true);
+    request.completeWithoutReply();
+    Thread.ofVirtual().name("replica-feed").start(() -> run(replicas));
+  }
+
+  private void run(RedisReplicas replicas) {
+    try {
+      ReplicaLink started = resume(replicas);
+      stream(started == null ? synchronize(replicas) : started);
+    } catch (IOException | InterruptedException | RuntimeException e) {
+      log.info(
+          "closed the link of a Redis replica: replica={} cause={}",
+          handshake.address,
+          e.getMessage());
+      transfer.fail(e);
+    }
+  }
+
+  private @Nullable ReplicaLink resume(RedisReplicas replicas) {
+    String id = handshake.replicationId;
+    if (id == null || id.equals("?")) {
+      return null;
+    }
+    ReplicaLink resumed = replicas.resume(id, handshake.offset, session::kill).orElse(null);
+    if (resumed == null) {
+      session.context().counters().failedPartialSyncs.increment();
+      return null;
+    }
+    link.complete(resumed);
+    session.context().counters().partialSyncs.increment();
+    log.info("a Redis replica continues its stream: replica={}", handshake.address);
+    transfer.sendContent(
+        Ascii.bytes("+CONTINUE" + (handshake.acceptsNewId ? " " + id : "") + "\r\n"));
+    return resumed;
+  }
+
+  private ReplicaLink synchronize(RedisReplicas replicas) throws IOException, InterruptedException {
+    ReplicaLink opened =
+        replicas
+            .open(handshake.address, handshake.isPsync(), session::kill)
+            .orElseThrow(() ->
+                new IOException(
+                    "this node already serves %s Redis replicas; use another node"
+                        .formatted(RedisReplicas.MAX_STREAMS)));
+    link.complete(opened);
+    session.context().counters().fullSyncs.increment();
+    log.info("a Redis replica synchronizes fully: replica={}", handshake.address);
+    if (handshake.isPsync()) {
+      transfer.send(Ascii.bytes("+FULLRESYNC " + opened.replicationId() + " 0\r\n"));
+    }
+    opened.awaitTurn(transfer::keepAlive);
+    if (handshake.acceptsMarker) {
+      transfer.sendFile(opened, handshake.content, permits);
+    } else {
+      transfer.sendFile(opened.withLength(transfer::announceLength), handshake.content, permits);
+      opened.acknowledge(0); // Only a client that looks for the marker must find nothing after it.
+    }
+    return opened;
+  }
+
+  private void stream(ReplicaLink started) throws IOException, InterruptedException {
+    long receivedBytes = -1;
+    long receivedNanos = 0;
+    while (true) {
+      byte[] bytes = started.read();
+      if (bytes.length > 0) {
+        transfer.sendContent(bytes);
+      }
+      if (!handshake.isPsync() && started.offset() > 0) {
+        started.acknowledge(started.offset());
+      } else if (receivedBytes != session.connection().bytesIn()) {
+        receivedBytes = session.connection().bytesIn();
+        receivedNanos = session.context().nanoTime();
+      } else if (session.context().nanoTime() - receivedNanos > MAX_SILENCE.toNanos()) {
+        throw new IOException("the replica has been silent for a minute");
+      }
+    }
+  }
+
+  /** Handles REPLCONF ACK. */
+  void acknowledge(long offset) {
+    if (offset >= 0 && unreportedOffset.getAndSet(offset) == NO_OFFSET) {
+      withLink(started -> started.acknowledge(unreportedOffset.getAndSet(NO_OFFSET)));
+    }
+  }
+
+  @Override
+  public void closed() {
+    withLink(ReplicaLink::close);
+  }
+
+  private void withLink(Consumer<ReplicaLink> action) {
+    var unused = link.thenAcceptAsync(action, Thread::startVirtualThread);
+  }
+}

@@ -1,0 +1,99 @@
+package io.flotilla.statemachine.changes;
+
+import io.flotilla.statemachine.bytes.Ascii;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SortedSet;
+import java.util.TreeSet;
+
+/**
+ * The records of the running item, which can still be undone, and the limit on those of its entry.
+ */
+final class PendingRecords {
+
+  /** The entry's records are incomplete. The message is a clause that names the cause. */
+  static final class Lost extends RuntimeException {
+    private static final long serialVersionUID = 1;
+
+    Lost(String cause) {
+      super(cause, null, false, false);
+    }
+  }
+
+  private static final byte[][] MULTI = {Ascii.bytes("MULTI")};
+  private static final byte[][] EXEC = {Ascii.bytes("EXEC")};
+
+  /** The memory of an argument beyond its bytes, before or after it is encoded. */
+  private static final int ARGUMENT_BYTES = 24;
+
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Call(int database, byte[][] argv) {}
+
+  private final SortedSet<String> requirements = new TreeSet<>();
+  private List<Call> calls = new ArrayList<>();
+  private long bytesLeft;
+
+  void beginEntry(long maxBytes) {
+    bytesLeft = maxBytes;
+    requirements.clear();
+  }
+
+  /** Throws {@link Lost} unless the entry may have this many more bytes. */
+  void requireRoom(long bytes) {
+    if (bytes > bytesLeft) {
+      throw new Lost("the changes of one log entry did not fit in the free memory");
+    }
+  }
+
+  void add(int database, Object... arguments) {
+    addCommand(database, RespCommands.argv(arguments));
+  }
+
+  void addCommand(int database, byte[][] argv) {
+    long bytes = 0;
+    for (byte[] argument : argv) {
+      bytes += ARGUMENT_BYTES + argument.length;
+    }
+    requireRoom(bytes);
+    bytesLeft -= bytes;
+    calls.add(new Call(database, argv));
+  }
+
+  /** Adds a command that ends with a list of arguments, unless that is empty. */
+  void addVariadic(int database, List<?> tail, Object... head) {
+    if (!tail.isEmpty()) {
+      List<Object> all = new ArrayList<>(List.of(head));
+      all.addAll(tail);
+      add(database, all.toArray());
+    }
+  }
+
+  void require(String requirement) {
+    requirements.add(requirement);
+  }
+
+  SortedSet<String> requirements() {
+    return requirements;
+  }
+
+  /**
+   * Encodes and removes the records, as one transaction if that is wanted and there are several.
+   */
+  void moveTo(RespCommands output, boolean atomic) {
+    boolean wraps = atomic && calls.size() > 1;
+    if (wraps) {
+      output.add(MULTI);
+    }
+    calls.forEach(call -> output.add(call.database, call.argv));
+    if (wraps) {
+      output.add(EXEC);
+    }
+    discard();
+  }
+
+  void discard() {
+    if (!calls.isEmpty()) {
+      calls = new ArrayList<>();
+    }
+  }
+}

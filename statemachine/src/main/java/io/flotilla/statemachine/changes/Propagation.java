@@ -1,0 +1,62 @@
+package io.flotilla.statemachine.changes;
+
+import io.flotilla.statemachine.command.Command;
+
+/** How a write command that has changed keys is repeated on a Redis replica. */
+enum Propagation {
+  /**
+   * The new value and TTL of each changed key. This is right for any command, and is the default.
+   */
+  STATE,
+
+  /** The command itself, which depends only on its arguments and keys, and which Redis 7.2 has. */
+  COMMAND,
+
+  /** The same for a command that only Redis 8.8 has. */
+  REDIS_8_STREAM_COMMAND,
+
+  /** The absolute TTL of its key. */
+  TTL,
+
+  /** The value and absolute TTL of each changed hash field. */
+  FIELDS,
+
+  /** The pop or move for the one key that had an element, without blocking. */
+  POP,
+
+  /** The new consumer group with its read position. */
+  NEW_GROUP,
+
+  /** The changed entries, consumers, pending entries and read positions of each stream. */
+  STREAM;
+
+  static Propagation of(Command command) {
+    return switch (command.fullName()) {
+      case "append", "setrange", "setbit", "bitfield", "mset", "pfadd" -> COMMAND;
+      case "incr", "incrby", "decr", "decrby" -> COMMAND;
+      case "del", "unlink", "rename", "renamenx", "copy", "move" -> COMMAND;
+      case "hset", "hmset", "hsetnx", "hdel", "hincrby" -> COMMAND;
+      case "lpush", "rpush", "lpushx", "rpushx", "lpop", "rpop" -> COMMAND;
+      case "linsert", "lrem", "lset", "ltrim", "lmove", "rpoplpush" -> COMMAND;
+      case "sadd", "srem", "smove", "sinterstore", "sunionstore", "sdiffstore" -> COMMAND;
+      case "zadd", "zincrby", "zrem", "zpopmin", "zpopmax", "geoadd" -> COMMAND;
+      case "xack", "xdel", "xsetid" -> COMMAND;
+      case "xgroup|destroy", "xgroup|createconsumer", "xgroup|delconsumer" -> COMMAND;
+      case "xnack", "xcfgset" -> REDIS_8_STREAM_COMMAND;
+      case "expire", "pexpire", "expireat", "pexpireat", "persist", "getex" -> TTL;
+      case "hexpire", "hpexpire", "hexpireat", "hpexpireat", "hpersist" -> FIELDS;
+      case "hsetex", "hgetex", "hgetdel", "hincrbyfloat" -> FIELDS;
+      case "blpop", "brpop", "lmpop", "blmpop", "blmove", "brpoplpush" -> POP;
+      case "bzpopmin", "bzpopmax", "zmpop", "bzmpop" -> POP;
+      case "xgroup|create" -> NEW_GROUP;
+      case "xadd", "xtrim", "xdelex", "xackdel", "xidmprecord" -> STREAM;
+      case "xreadgroup", "xclaim", "xautoclaim", "xgroup|setid" -> STREAM;
+      // Top-K has random state, and a t-digest depends on the order of floating-point operations.
+      default ->
+          switch (command.group()) {
+            case "json", "bf", "cf", "cms" -> COMMAND;
+            default -> STATE;
+          };
+    };
+  }
+}
