@@ -688,6 +688,16 @@ public final class ConfigKeys {
               "MiB of its stream that a Redis replica may leave unacknowledged, before it must synchronize fully.",
               "Limits disk usage. It must hold the writes during a full synchronization."));
 
+  public static final ConfigKey<Integer> PSYNC_RECONNECT_SECONDS =
+      key(
+          ConfigKey.integer(
+              "psync.reconnect-seconds",
+              300,
+              1,
+              86_400,
+              "How long a disconnected Redis replica can continue its stream.",
+              "Covers the restart of a large replica. Until then, all nodes record changes for it."));
+
   public static final ConfigKey<Integer> ARCHIVE_MAX_BACKLOG_MEBIBYTES =
       key(
           ConfigKey.integer(

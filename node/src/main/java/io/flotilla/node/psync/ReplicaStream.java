@@ -48,9 +48,6 @@ final class ReplicaStream implements ShardReaders.Output {
   /** Well below the shortest sensible repl-timeout. */
   private static final Duration PING_INTERVAL = Duration.ofSeconds(2);
 
-  /** Covers a restart of a large replica. Until then, the cluster records for it. */
-  private static final Duration MAX_DISCONNECTION = Duration.ofMinutes(5);
-
   /** Far longer than a transaction or slot migration waits for a failover. */
   private static final Duration MAX_MERGE_DELAY = Duration.ofMinutes(1);
 
@@ -199,8 +196,8 @@ final class ReplicaStream implements ShardReaders.Output {
     }
     if (lag.mergeDelay(now()).compareTo(MAX_MERGE_DELAY) > 0) {
       fail("changes of a shard have not arrived for " + MAX_MERGE_DELAY.toSeconds() + " seconds");
-    } else if (link == null && now() - disconnectedNanos > MAX_DISCONNECTION.toNanos()) {
-      fail("it has not reconnected for " + MAX_DISCONNECTION.toMinutes() + " minutes");
+    } else if (link == null && now() - disconnectedNanos > environment.maxDisconnection().toNanos()) {
+      fail("it has not reconnected in time (psync.reconnect-seconds)");
     } else if (link != null && hasLoaded && acknowledges && backlog.start() < writtenOffset) {
       append(GETACK);
     } else if (link != null && hasLoaded && now() - appendedNanos > PING_INTERVAL.toNanos()) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.psync;
 
+import java.time.Duration;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.heap.MemoryPool;
@@ -31,4 +32,5 @@ public record StreamEnvironment(
     Path directory,
     BooleanSupplier diskHasRoom,
     long backlogLimitBytes,
+    Duration maxDisconnection,
     LongSupplier nanoTime) {}

@@ -1,5 +1,6 @@
 package io.flotilla.node.psync;
 
+import java.time.Duration;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.proto.changes.ChangeBatch;
@@ -50,6 +51,7 @@ public final class FakeSources implements ChangeRpc {
         Path.of(System.getProperty("java.io.tmpdir")),
         () -> diskHasRoom,
         1 << 20,
+        Duration.ofMinutes(5),
         nanos::get);
   }
 

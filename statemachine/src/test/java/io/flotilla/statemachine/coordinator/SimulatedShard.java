@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.coordinator;
 
+import io.flotilla.statemachine.changes.ChangeRecorder;
+import io.flotilla.proto.changes.EntryChanges;
+import org.jspecify.annotations.Nullable;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -59,6 +62,9 @@ public final class SimulatedShard {
   long nowMillis = 1_700_000_000_000L;
   EntryBudget budget = EntryBudget.UNLIMITED;
   Consumer<SimulatedArchive.Logged> onLogged = entry -> {};
+
+  /** Receives the follower's change records. The leader derives none, so digests show any effect. */
+  @Nullable Consumer<EntryChanges> onChanges;
 
   /** Whether the leader marks steps as over its memory limit. */
   boolean overLimit;
@@ -140,7 +146,16 @@ public final class SimulatedShard {
     index++;
     LogEntry logged = EntryCodec.decode(ByteBuffer.wrap(EntryCodec.encode(entry)));
     onLogged.accept(new SimulatedArchive.Logged(this, term, index, logged));
-    follower.apply(term, index, logged);
+    if (onChanges == null) {
+      follower.apply(term, index, logged);
+    } else {
+      follower.changes().start(Long.MAX_VALUE);
+      follower.apply(term, index, logged);
+      switch (follower.changes().finish(index)) {
+        case ChangeRecorder.Result.Recorded recorded -> onChanges.accept(recorded.changes());
+        case ChangeRecorder.Result.Lost lost -> throw new AssertionError(lost.cause());
+      }
+    }
     follower.effects().release();
     Reply[] replies = leader.apply(term, index, entry);
     leader.effects().release();
