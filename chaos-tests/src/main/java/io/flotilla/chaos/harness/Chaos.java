@@ -69,7 +69,7 @@ public final class Chaos implements Callable<Integer> {
       names = "--workloads",
       paramLabel = "LIST",
       split = ",",
-      description = "Workloads to run. Default: all that apply, except archive.")
+      description = "Workloads to run. Default: all that apply, except archive and replica.")
   private List<String> workloads = List.of();
 
   @Option(

@@ -20,6 +20,7 @@ import io.flotilla.chaos.workload.LockCheck;
 import io.flotilla.chaos.workload.PinnedWorkload;
 import io.flotilla.chaos.workload.ProbeWorkload;
 import io.flotilla.chaos.workload.RawClient;
+import io.flotilla.chaos.workload.ReplicaWorkload;
 import io.flotilla.chaos.workload.SearchWorkload;
 import io.flotilla.chaos.workload.Workload;
 import io.flotilla.chaos.workload.Workloads;
@@ -294,6 +295,8 @@ final class ChaosRun {
     for (Workload workload : all) {
       if (workload instanceof BackupWorkload backup) {
         backup.setSource(cluster, directory.resolve("backups"), all, plan.spansShards());
+      } else if (workload instanceof ReplicaWorkload replica) {
+        replica.attach(cluster, directory.resolve("redis-replicas"), all);
       }
     }
     for (ShardStatus shard : cluster.awaitHealthy().getShardsList()) {

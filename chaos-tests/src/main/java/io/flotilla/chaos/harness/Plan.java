@@ -55,6 +55,9 @@ record Plan(
     if (containers && workloads.contains("archive")) {
       throw new IllegalArgumentException("archive is only available without --containers");
     }
+    if (!plain && workloads.contains("replica")) {
+      throw new IllegalArgumentException("replica needs --plain");
+    }
     if (!localReads.equals(LocalReadsCheck.OFF)) {
       // This workload has a reader at every node.
       workloads = Stream.concat(workloads.stream(), Stream.of("pinned")).distinct().toList();
@@ -139,10 +142,10 @@ record Plan(
         nodes, time, Faults.defaults(), defaultWorkloads(false, Map.of()), seed, Map.of());
   }
 
-  /** Returns all workloads that apply to a run, except the one whose exports take minutes. */
+  /** Returns all workloads that apply to a run, except those whose final checks take long. */
   static List<String> defaultWorkloads(boolean plain, Map<String, String> settings) {
     List<String> all = new ArrayList<>(Workloads.all().keySet());
-    all.remove("archive");
+    all.removeAll(List.of("archive", "replica"));
     if (!plain || hasOneShard(settings)) {
       all.removeAll(ONLY_ACROSS_SHARDS);
     }

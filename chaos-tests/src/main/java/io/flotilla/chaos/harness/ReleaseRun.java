@@ -97,7 +97,7 @@ record ReleaseRun(
               3,
               Duration.ofMinutes(4),
               names("kill transfer reshape"),
-              names("bank search import slots archive")));
+              names("bank search import slots archive replica")));
 
   private static List<String> names(String separatedBySpaces) {
     return List.of(separatedBySpaces.split(" "));

@@ -61,12 +61,18 @@ final class BackupContents {
       throws IOException {
     try (RedisProcess redis = RedisProcess.start(directory);
         RespConnection restored = RespConnection.open("127.0.0.1", redis.port(), TIMEOUT)) {
-      List<String> violations = new ArrayList<>();
-      for (Workload workload : checkers) {
-        violations.addAll(workload.checkBackup(restored, sinceNanos));
-      }
-      return new Loaded(numbersIn(restored, worker.client().plainDatabase().orElse(0)), violations);
+      return read(restored, worker, checkers, sinceNanos);
     }
+  }
+
+  /** Reads a server that has all writes from before this time. */
+  Loaded read(RespConnection server, ClientWorker worker, List<Workload> checkers, long sinceNanos)
+      throws IOException {
+    List<String> violations = new ArrayList<>();
+    for (Workload workload : checkers) {
+      violations.addAll(workload.checkBackup(server, sinceNanos));
+    }
+    return new Loaded(numbersIn(server, worker.client().plainDatabase().orElse(0)), violations);
   }
 
   private BitSet numbersIn(RespConnection restored, int database) throws IOException {

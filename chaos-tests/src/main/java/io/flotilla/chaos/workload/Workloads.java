@@ -35,6 +35,7 @@ public final class Workloads {
     all.put("import", ImportWorkload::new);
     all.put("backup", BackupWorkload::new);
     all.put("archive", ArchiveWorkload::new);
+    all.put("replica", ReplicaWorkload::new);
     all.put("slots", (run, processes) -> new SlotsWorkload(processes));
     all.put("jedis", ClientLibraryWorkload::jedis);
     all.put("lettuce", ClientLibraryWorkload::lettuce);
