@@ -152,6 +152,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Recent writes on {{ $labels.instance }} are not recoverable from the archive. Run flotilla archive status."
+      - alert: FlotillaRedisReplicaLags
+        expr: flotilla_redis_replica_lag_seconds > 30 and flotilla_redis_replica_online == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Redis replica {{ $labels.replica }} of {{ $labels.instance }} lacks recent writes. Run flotilla status."
+      - alert: FlotillaRedisReplicaOffline
+        expr: flotilla_redis_replica_online == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The Redis replica {{ $labels.replica }} of {{ $labels.instance }} is disconnected or still synchronizing. Check its log."
       - alert: FlotillaArchiveNewHistory
         expr: time() - flotilla_archive_history_start_seconds < 3600
         labels: {severity: warning}

@@ -17,6 +17,7 @@ import io.flotilla.cli.command.DetachCopyCommand;
 import io.flotilla.cli.command.DownCommand;
 import io.flotilla.cli.command.FollowCommand;
 import io.flotilla.cli.command.ImportCommand;
+import io.flotilla.cli.command.LeaveCommand;
 import io.flotilla.cli.command.MembershipCommand;
 import io.flotilla.cli.command.MigrationCommand;
 import io.flotilla.cli.command.NodeCommand;
@@ -108,6 +109,7 @@ final class Flotilla implements Runnable {
                     .addSubcommand(new ArchiveReadCommands.Export(context)))
             .addSubcommand(new ImportCommand(context))
             .addSubcommand(new FollowCommand(context))
+            .addSubcommand(new LeaveCommand(context))
             .addSubcommand(
                 new CommandLine(new MigrationCommand())
                     .addSubcommand(new MigrationCommand.Abandon(context)))

@@ -46,7 +46,7 @@ final class CliReference {
 
   /** Commands whose help repeats a part of the table of exit codes. */
   private static final Set<String> REPEAT_EXIT_CODES =
-      Set.of("status", "verify", "import", "restore", "follow");
+      Set.of("status", "verify", "import", "restore", "follow", "leave");
 
   /** Commands whose long help summarizes a guide. The page links to the guide instead. */
   private static final Map<String, String> GUIDES =
@@ -57,6 +57,7 @@ final class CliReference {
           Map.entry("backup", "backup.md#take-a-backup"),
           Map.entry("restore", "backup.md"),
           Map.entry("import", "migrating-from-redis.md#import-a-dump"),
+          Map.entry("leave", "migrating-from-redis.md#go-back-to-redis"),
           Map.entry("follow", "migrating-from-redis.md#migrate-a-running-server"),
           Map.entry("node add", "scaling.md#add-a-node"),
           Map.entry("node replace", "operations.md#replace-a-node"),

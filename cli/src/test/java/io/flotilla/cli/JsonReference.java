@@ -27,6 +27,7 @@ import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.archiving.ArchiveStatus;
 import io.flotilla.proto.follow.FollowReport;
+import io.flotilla.proto.follow.LeaveReport;
 import io.flotilla.proto.json.JsonMapping;
 import io.flotilla.proto.recovery.ArchiveExport;
 import io.flotilla.proto.recovery.ArchiveListing;
@@ -81,6 +82,7 @@ final class JsonReference {
           document(ArchiveVerification.getDescriptor(), "archive verify"),
           document(ArchiveExport.getDescriptor(), "archive export"),
           document(FollowReport.getDescriptor(), "follow"),
+          document(LeaveReport.getDescriptor(), "leave"),
           document(MigrationStatus.getDescriptor(), "migration abandon"),
           document(GetConfigResponse.getDescriptor(), "config get"),
           document(SetConfigResponse.getDescriptor(), "config set"),

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import io.flotilla.testing.TestTimeouts;
 import io.flotilla.testing.launch.Listener;
+import io.flotilla.testing.redis.RedisProcess;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
@@ -95,6 +96,19 @@ final class ConsoleTest {
       client.call("FT.DROPINDEX", "<img>");
       await().until(() -> browser.texts("#indexes").isEmpty());
     }
+  }
+
+  @Test
+  void redisReplicaIsShownWithItsState(@TempDir Path data) {
+    assumeTrue(RedisProcess.isInstalled(), "redis-server is not installed");
+    browser.logIn(cluster.consoleUrl(2));
+    String port = Integer.toString(cluster.port(1, Listener.PLAIN));
+    try (RedisProcess replica = RedisProcess.start(data, "--replicaof", "127.0.0.1", port)) {
+      awaitText("#redis-replicas .badge.ok", "online");
+      assertThat(browser.texts("#redis-replicas tbody th"))
+          .containsExactly("127.0.0.1:" + replica.port());
+    }
+    awaitText("#redis-replicas .badge.warning", "disconnected");
   }
 
   @Test

@@ -48,7 +48,7 @@ abstract class FollowFixture {
       cluster = startCluster();
     }
     if (cluster().status().getMigration().getReadOnlyDatabases() > 0) {
-      cli(0, "migration", "abandon");
+      cli(0, "migration", "abandon", "--force");
     }
     awaitInFlotilla("FLUSHALL", "OK");
     awaitInFlotilla("FUNCTION FLUSH", "OK");

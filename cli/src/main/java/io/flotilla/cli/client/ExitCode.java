@@ -18,7 +18,8 @@ public enum ExitCode {
       3, "The cluster or a required node is unreachable; nothing was changed, safe to retry"),
   UNKNOWN_OUTCOME(4, "No response, outcome unknown; check the cluster's state before retrying"),
   DIVERGED(
-      5, "verify: replicas of a shard hold different data; follow: keys differ from the source"),
+      5,
+      "verify: replicas of a shard hold different data; follow, leave: keys differ from those of the Redis server"),
   INCOMPLETE(
       6,
       "verify, snapshot, node drain, archive start: a node did not respond or could not complete the"
@@ -35,7 +36,7 @@ public enum ExitCode {
       10, "import, restore, follow: completed, but some data could not be loaded; see the report"),
   PARTIALLY_APPLIED(
       11,
-      "import, restore, follow, restart, up, any operation: stopped partway; completed work is kept."
+      "import, restore, follow, leave, restart, up, any operation: stopped partway; completed work is kept."
           + " Continue an import or restore with --resume"),
   BAD_FILE(
       12,

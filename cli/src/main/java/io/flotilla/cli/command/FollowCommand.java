@@ -30,7 +30,7 @@ import picocli.CommandLine.Option;
     })
 public final class FollowCommand extends ClusterCommand {
   /** Longer than a node waits for a shard's leader. */
-  private static final Duration RPC_TIMEOUT = Duration.ofSeconds(30);
+  static final Duration RPC_TIMEOUT = Duration.ofSeconds(30);
 
   private static final Duration DEFAULT_MAX_PAUSE = Duration.ofSeconds(5);
 
@@ -142,7 +142,7 @@ public final class FollowCommand extends ClusterCommand {
     if (writesStopped && !cutOver && !checkOnly) {
       throw badOptions("--writes-stopped needs --cut-over or --check.");
     }
-    Confirmation confirmation = confirmation();
+    Confirmation confirmation = confirmation(context, confirm, confirmCommand);
     databases = source.databases(databases, allDatabases || keepDatabases);
     FollowOptions options =
         new FollowOptions(
@@ -173,7 +173,8 @@ public final class FollowCommand extends ClusterCommand {
     return (report.getSkippedCount() > 0 ? ExitCode.ITEMS_SKIPPED : ExitCode.OK).number();
   }
 
-  private Confirmation confirmation() {
+  static Confirmation confirmation(
+      CliContext context, boolean confirm, @Nullable String confirmCommand) {
     if (confirmCommand == null) {
       return confirm ? Confirmation.prompt(System.in) : Confirmation.NONE;
     }
@@ -186,7 +187,7 @@ public final class FollowCommand extends ClusterCommand {
     return Confirmation.command(confirmCommand, context.workingDirectory());
   }
 
-  private static CliException badOptions(String message) {
+  static CliException badOptions(String message) {
     return new CliException(ExitCode.USAGE, "bad-options", message);
   }
 }

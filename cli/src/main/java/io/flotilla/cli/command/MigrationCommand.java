@@ -6,9 +6,12 @@ import io.flotilla.cli.follow.Abandonment;
 import io.flotilla.cli.output.MigrationText;
 import io.flotilla.proto.admin.MigrationStatus;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 
 /** {@code flotilla migration}: changes the cluster's side of a migration, without the source. */
-@Command(name = "migration", description = "Manage the migration that `flotilla follow` started.")
+@Command(
+    name = "migration",
+    description = "Manage the migration that `flotilla follow` or `flotilla leave` started.")
 public final class MigrationCommand {
 
   /** {@code flotilla migration abandon}. */
@@ -19,6 +22,11 @@ public final class MigrationCommand {
         "A running `flotilla follow` stops. The copied keys are kept, and the source is not changed."
       })
   public static final class Abandon extends ClusterCommand {
+    @Option(
+        names = "--force",
+        description =
+            "After `flotilla leave`, accept writes although its target may do so too. Use it if the target is permanently down.")
+    private boolean force;
 
     public Abandon(CliContext context) {
       super(context);
@@ -26,14 +34,16 @@ public final class MigrationCommand {
 
     @Override
     public Integer call() {
-      MigrationStatus abandoned = Abandonment.run(() -> connection.open(context));
+      MigrationStatus abandoned = Abandonment.run(() -> connection.open(context), force);
       ViewCommands.show(
           context,
           output,
           abandoned,
           views ->
               MigrationText.of(abandoned)
-                  + "Flotilla accepts writes. It keeps the copied keys, which may be incomplete or out of date.\n");
+                  + (abandoned.getState().equals("resumed")
+                      ? ""
+                      : "Flotilla accepts writes. It keeps the copied keys, which may be incomplete or out of date.\n"));
       return ExitCode.OK.number();
     }
   }

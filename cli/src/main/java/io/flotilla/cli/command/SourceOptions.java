@@ -114,24 +114,28 @@ final class SourceOptions {
                 : orVariable(given.password(), context, "FLOTILLA_SOURCE_PASSWORD")),
         given.tls()
             ? SourceTls.sockets(
-                resolve(base, authorities), resolve(base, certificate), resolve(base, key))
+                "source",
+                resolve(base, authorities),
+                resolve(base, certificate),
+                resolve(base, key))
             : null,
         new SentinelOptions(
             sentinelMaster,
             sentinelPasswordFile == null
                 ? ""
-                : readPassword(base.resolve(sentinelPasswordFile), "--sentinel-password-file")));
+                : readPassword(base.resolve(sentinelPasswordFile), "--sentinel-password-file")),
+        "source");
   }
 
-  private static String orVariable(String value, CliContext context, String name) {
+  static String orVariable(String value, CliContext context, String name) {
     return value.isEmpty() ? firstLine(context.environment().getOrDefault(name, "")) : value;
   }
 
-  private static @Nullable Path resolve(Path base, @Nullable Path file) {
+  static @Nullable Path resolve(Path base, @Nullable Path file) {
     return file == null ? null : base.resolve(file);
   }
 
-  private static String readPassword(Path file, String option) {
+  static String readPassword(Path file, String option) {
     String problem = "its first line is empty";
     try (InputStream in = Files.newInputStream(file)) {
       byte[] bytes = in.readNBytes(MAX_PASSWORD_FILE_BYTES);

@@ -13,14 +13,31 @@ import java.util.function.Supplier;
 public final class Abandonment {
   private Abandonment() {}
 
-  /** Returns once every shard accepts client writes. Can be repeated. */
-  public static MigrationStatus run(Supplier<AdminSession> sessions) {
+  /**
+   * Returns once every shard accepts client writes. Can be repeated.
+   *
+   * @param force whether to do so although the target of {@code flotilla leave} may accept writes
+   */
+  public static MigrationStatus run(Supplier<AdminSession> sessions, boolean force) {
     try (FollowTarget target = new FollowTarget(sessions)) {
       LiveMigration recorded = target.migration();
       return switch (recorded.getState()) {
         case STATE_STARTING, STATE_COPYING ->
             target.putMigration(MigrationClaim.ended(recorded, State.STATE_ABANDONED).build());
-        case STATE_ABANDONED -> target.putMigration(recorded);
+        case STATE_ABANDONED, STATE_RESUMED -> target.putMigration(recorded);
+        case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT -> {
+          if (recorded.getState() != State.STATE_LEAVING && !force) {
+            throw new CliException(
+                ExitCode.REFUSED,
+                "cluster-left",
+                "The cluster has been left for "
+                    + recorded.getSource()
+                    + ", which may accept writes. Run `flotilla leave "
+                    + recorded.getSource()
+                    + " --undo`, or pass --force if that server is permanently down.");
+          }
+          yield target.putMigration(MigrationClaim.ended(recorded, State.STATE_RESUMED).build());
+        }
         case STATE_CUT_OVER ->
             throw new CliException(
                 ExitCode.REFUSED,

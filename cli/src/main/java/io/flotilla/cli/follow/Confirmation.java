@@ -45,7 +45,7 @@ public abstract sealed class Confirmation {
         "not-confirmed",
         "The cut-over was canceled, because "
             + cause
-            + ". The source accepts writes: keep the clients there, and run the command again.");
+            + ". Writes were not stopped: keep the clients where they are, and run the command again.");
   }
 
   private static final class Immediate extends Confirmation {

@@ -97,11 +97,11 @@ public final class FollowReports {
             ? "."
             : " and run:" + lines("  ", report.getUndoCommandsList()));
     return text.append(
-            "\nTo go back later, stop the clients, run `flotilla backup dump.rdb`, and load that file into the Redis version that it names.\n")
+            "\nTo go back later, run `flotilla leave " + report.getSource() + " --replace`.\n")
         .toString();
   }
 
-  private static String lines(String prefix, List<String> lines) {
+  static String lines(String prefix, List<String> lines) {
     return lines.stream()
         .map(line -> "\n" + prefix + TerminalText.line(line))
         .collect(Collectors.joining());

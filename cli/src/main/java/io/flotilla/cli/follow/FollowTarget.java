@@ -3,18 +3,27 @@ package io.flotilla.cli.follow;
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.AwaitRedisReplicaRequest;
+import io.flotilla.proto.admin.BackupPart;
+import io.flotilla.proto.admin.BackupProgress;
+import io.flotilla.proto.admin.BackupReport;
+import io.flotilla.proto.admin.BackupRequest;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.GetConfigRequest;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.MigrationStatus;
+import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
+import io.flotilla.proto.follow.CompareKeysRequest;
 import io.flotilla.proto.follow.CountKeysRequest;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.FollowGrpc;
 import io.flotilla.proto.follow.GetMigrationRequest;
+import io.flotilla.proto.follow.KeyComparison;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
 import io.flotilla.proto.follow.SetFenceRequest;
@@ -30,9 +39,12 @@ import io.grpc.Status;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Iterator;
+import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +87,48 @@ final class FollowTarget implements AutoCloseable {
     return call(stub -> admin(stub).status(StatusRequest.newBuilder().setLocalOnly(true).build()));
   }
 
+  /** Unlike {@link #status}, queries all nodes. */
+  ClusterStatus fullStatus() throws IOException {
+    return callWithRetries(stub -> admin(stub).status(StatusRequest.getDefaultInstance()));
+  }
+
+  /** The address at which the current node was reached. */
+  HostPort endpoint() throws IOException {
+    return connect().endpoint();
+  }
+
+  /** Returns the report of a backup whose file is discarded. */
+  BackupReport survey(Consumer<BackupProgress> progress) throws IOException {
+    return call(stub -> {
+      BackupReport report = BackupReport.getDefaultInstance();
+      Iterator<BackupPart> parts =
+          AdminGrpc.newBlockingStub(stub.getChannel()).backup(BackupRequest.getDefaultInstance());
+      while (parts.hasNext()) {
+        BackupPart part = parts.next();
+        if (part.hasProgress()) {
+          progress.accept(part.getProgress());
+        } else if (part.hasReport()) {
+          report = part.getReport();
+        }
+      }
+      return report;
+    });
+  }
+
+  /** Waits until a Redis replica of the current node has every acknowledged write. */
+  RedisReplica awaitReplica(String replicationId) throws IOException {
+    AwaitRedisReplicaRequest request =
+        AwaitRedisReplicaRequest.newBuilder()
+            .setReplicationId(replicationId)
+            .setTimeoutMillis(connect().timeoutMillis() * 9 / 10) // The node's reason must arrive.
+            .build();
+    return callWithRetries(stub -> admin(stub).awaitRedisReplica(request));
+  }
+
+  KeyComparison compare(CompareKeysRequest request) throws IOException {
+    return callWithRetries(stub -> stub.compareKeys(request));
+  }
+
   /** Returns the value of a cluster setting. */
   String setting(String name) throws IOException {
     return call(
@@ -96,13 +150,17 @@ final class FollowTarget implements AutoCloseable {
   }
 
   long countKeys(DatabaseMapping mapping, int firstDatabase) throws IOException {
-    return callWithRetries(stub -> stub.countKeys(CountKeysRequest.getDefaultInstance()))
-        .getKeysList()
-        .stream()
+    return keyCounts().stream()
         .limit(mapping.targetCount())
         .skip(firstDatabase)
         .mapToLong(Long::longValue)
         .sum();
+  }
+
+  /** Returns the number of keys in each database. */
+  List<Long> keyCounts() throws IOException {
+    return callWithRetries(stub -> stub.countKeys(CountKeysRequest.getDefaultInstance()))
+        .getKeysList();
   }
 
   /**
@@ -219,6 +277,10 @@ final class FollowTarget implements AutoCloseable {
 
   KeyPage scan(ScanKeysRequest request) throws IOException {
     return call(stub -> stub.scanKeys(request));
+  }
+
+  KeyPage scanWithRetries(ScanKeysRequest request) throws IOException {
+    return callWithRetries(stub -> stub.scanKeys(request));
   }
 
   private static AdminGrpc.AdminBlockingStub admin(FollowGrpc.FollowBlockingStub stub) {

@@ -74,12 +74,16 @@ final class KeyCopier {
     this.options = options;
     this.changes = changes;
     this.problems = problems;
+    this.maxPayloadBytes = maxPayloadBytes(target);
+  }
+
+  /** Returns the size of the largest value that a node accepts and this process can hold. */
+  static int maxPayloadBytes(FollowTarget target) throws IOException {
     // A payload is held twice while it is sent.
-    this.maxPayloadBytes =
-        (int)
-            Math.min(
-                target.describe(DescribeTargetRequest.newBuilder()).getMaxPayloadBytes(),
-                Runtime.getRuntime().maxMemory() / 4);
+    return (int)
+        Math.min(
+            target.describe(DescribeTargetRequest.newBuilder()).getMaxPayloadBytes(),
+            Runtime.getRuntime().maxMemory() / 4);
   }
 
   /** The number of writes and deletions so far. */

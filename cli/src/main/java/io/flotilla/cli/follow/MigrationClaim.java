@@ -120,7 +120,8 @@ final class MigrationClaim {
           .setDatabases(options.databases().targetCount())
           .setDatabaseOptions(from.getDatabases())
           .setStartedMillis(System.currentTimeMillis())
-          .clearEndedMillis();
+          .clearEndedMillis()
+          .clearReplicationId();
       boolean resumesAfterUpgrade = !recorded.exists() && from.getPositionsCount() > 0;
       if (recorded.addsDatabases()) {
         startWithMoreDatabases(claim, recorded);
@@ -233,7 +234,7 @@ final class MigrationClaim {
     return next;
   }
 
-  private static LiveMigration.Builder next(LiveMigration current) {
+  static LiveMigration.Builder next(LiveMigration current) {
     return current.toBuilder().setRevision(current.getRevision() + 1);
   }
 

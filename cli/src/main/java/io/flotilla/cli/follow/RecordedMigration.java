@@ -125,6 +125,17 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
                   + data
                   + "."
                   + consent);
+      case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT, STATE_RESUMED ->
+          refused(
+              "target-not-empty",
+              "The cluster is not empty "
+                  + data
+                  + (latest.getState() == State.STATE_LEFT
+                      ? ". It was left for " + latest.getSource() + ", and has had no writes since."
+                      : ", and `flotilla leave` has not moved its data to "
+                          + latest.getSource()
+                          + ".")
+                  + consent);
       case STATE_STARTING, STATE_ABANDONED ->
           refused(
               "target-not-empty",

@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
  * has an effect. Thread-safe: a timer and a shutdown hook can abort.
  */
 final class WriteRefusal {
-  private static final String MIN_REPLICAS = "min-replicas-to-write";
+  static final String MIN_REPLICAS = "min-replicas-to-write";
 
   /** Redis ignores the other setting while this one is 0. */
   private static final String MAX_LAG = "min-replicas-max-lag";
@@ -59,7 +59,7 @@ final class WriteRefusal {
     return isRefusal(master.setting(MIN_REPLICAS));
   }
 
-  private static boolean isRefusal(@Nullable String replicas) {
+  static boolean isRefusal(@Nullable String replicas) {
     return replicas != null && replicas.matches(IMPOSSIBLE_REPLICAS + "(\\d{5})?");
   }
 

@@ -5,20 +5,45 @@ import java.time.Instant;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** Describes a cluster's migration from Redis, and what the operator can do next. */
+/** Describes a cluster's migration from or to Redis, and what the operator can do next. */
 public final class MigrationText {
   private MigrationText() {}
 
   /** Returns complete lines. */
   public static String of(MigrationStatus migration) {
-    String name =
-        TerminalText.line("Migration " + migration.getId() + " from " + migration.getSource());
+    String url = TerminalText.line(migration.getSource());
+    String id = TerminalText.line("Migration " + migration.getId());
+    String name = id + " from " + url;
+    String leave = "`flotilla leave " + url;
     String ended = time(migration.getEndedMillis());
     String undo = undoAdvice(migration.getUndoCommandsList());
     int databases = migration.getReadOnlyDatabases();
     return switch (migration.getState()) {
       case "cut-over" -> name + ": cut over at " + ended + ".\n";
       case "abandoned" -> name + ": abandoned at " + ended + "." + undo + "\n";
+      case "leaving" ->
+          id
+              + " to "
+              + url
+              + ": writes stopped at "
+              + time(migration.getStartedMillis())
+              + ".\nIf "
+              + leave
+              + "` was interrupted, repeat it, or add --undo.\n";
+      case "left" ->
+          id
+              + " to "
+              + url
+              + ": left at "
+              + ended
+              + ".\nThe cluster is read-only until "
+              + leave
+              + " --undo`, or `flotilla follow "
+              + url
+              + " --cut-over --replace-migration "
+              + TerminalText.line(migration.getId())
+              + "`.\n";
+      case "resumed" -> id + " to " + url + ": undone at " + ended + ". Flotilla accepts writes.\n";
       default ->
           name
               + ": in progress since "

@@ -11,6 +11,7 @@ import io.flotilla.proto.admin.NameCount;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.PoolUse;
+import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.ReplicaDigest;
 import io.flotilla.proto.admin.ReplicaRole;
 import io.flotilla.proto.admin.ReplicaStatus;
@@ -107,6 +108,9 @@ public final class TableViews {
     if (status.getSearchIndexesCount() > 0) {
       text.append('\n').append(indexes(status.getSearchIndexesList()));
     }
+    if (status.getNodesList().stream().anyMatch(node -> node.getRedisReplicasCount() > 0)) {
+      text.append('\n').append(redisReplicas(status.getNodesList()));
+    }
     List<NodeStatus> waiting =
         status.getNodesList().stream()
             .filter(node -> node.getPoolUsesList().stream().anyMatch(use -> use.getWaiters() > 0))
@@ -149,6 +153,33 @@ public final class TableViews {
             CellFormat.bytes(use.getReservedBytes()),
             CellFormat.bytes(node.getPoolCapacityBytes()),
             use.getWaiters());
+      }
+    }
+    return table.render(terminal);
+  }
+
+  private String redisReplicas(List<NodeStatus> nodes) {
+    Table table =
+        new Table()
+            .column("REDIS REPLICA", 0)
+            .column("NODE", 0)
+            .column("STATE", 0)
+            .number("LAG", 0)
+            .number("BACKLOG", 1)
+            .number("LIMIT", 2);
+    for (NodeStatus node : nodes.stream().sorted(BY_NAME).toList()) {
+      for (RedisReplica replica : node.getRedisReplicasList()) {
+        table.row(
+            replica.getAddress(),
+            node.getName(),
+            switch (replica.getState()) {
+              case REDIS_REPLICA_STATE_ONLINE -> new Table.Cell("online", CellStyle.GOOD);
+              case REDIS_REPLICA_STATE_SYNCING -> new Table.Cell("syncing", CellStyle.PLAIN);
+              default -> new Table.Cell("disconnected", CellStyle.BAD);
+            },
+            replica.getLagMillis() / 1000 + " s",
+            CellFormat.bytes(replica.getOffset() - replica.getAcknowledgedOffset()),
+            CellFormat.bytes(replica.getBacklogLimitBytes()));
       }
     }
     return table.render(terminal);

@@ -17,8 +17,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param url the source, with its credentials
  * @param tls null for connections without TLS
+ * @param role "source" or "target", for messages and the names of options
  */
-public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOptions sentinel) {
+public record Connector(
+    RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOptions sentinel, String role) {
   static final String CLIENT_NAME = "flotilla-follow";
 
   private static final int HANDSHAKE_TIMEOUT_MILLIS = 10_000;
@@ -49,7 +51,7 @@ public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOp
   }
 
   private Connector withPassword(String password) {
-    return new Connector(new RedisUrl(url.address(), url.tls(), "", password), tls, sentinel);
+    return new Connector(new RedisUrl(url.address(), url.tls(), "", password), tls, sentinel, role);
   }
 
   private RedisConnection connect(HostPort address, int handshakeMillis, int readMillis)
@@ -59,14 +61,20 @@ public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOp
       socket.connect(new InetSocketAddress(address.host(), address.port()), handshakeMillis);
       socket.setTcpNoDelay(true);
       socket.setSoTimeout(handshakeMillis);
-      RedisConnection connection = new RedisConnection(address, socket, secure(socket, address));
+      RedisConnection connection =
+          new RedisConnection(role, address, socket, secure(socket, address));
       logIn(connection, address);
       socket.setSoTimeout(readMillis);
       return connection;
     } catch (IOException e) {
       socket.close();
       throw new IOException(
-          "cannot connect to the source at " + address + ": " + describe(e, socket.isConnected()),
+          "cannot connect to the "
+              + role
+              + " at "
+              + address
+              + ": "
+              + describe(e, socket.isConnected()),
           e);
     } catch (CliException e) {
       socket.close();
@@ -108,22 +116,26 @@ public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOp
         "CLIENT", "NO-TOUCH", "ON"); // From Redis 7.2, reads leave LRU and LFU alone.
   }
 
-  private static CliException unauthenticated(HostPort address, String problem) {
+  private CliException unauthenticated(HostPort address, String problem) {
     return new CliException(
         ExitCode.REFUSED,
-        "source-unauthenticated",
-        "The source at "
+        role + "-unauthenticated",
+        "The "
+            + role
+            + " at "
             + address
             + " "
             + problem
-            + ". Check --source-user, and --source-password-file or FLOTILLA_SOURCE_PASSWORD; for a Sentinel, --sentinel-password-file.");
+            + (role.equals("source")
+                ? ". Check --source-user, and --source-password-file or FLOTILLA_SOURCE_PASSWORD; for a Sentinel, --sentinel-password-file."
+                : ". Check --target-user, and --target-password-file or FLOTILLA_TARGET_PASSWORD."));
   }
 
   private String describe(IOException e, boolean connected) {
     String message =
         e instanceof UnknownHostException ? "unknown host" : String.valueOf(e.getMessage());
     if (message.contains("certification path")) {
-      return "its certificate is not signed by a CA in --source-cacert";
+      return "its certificate is not signed by a CA in --" + role + "-cacert";
     }
     if (!connected) {
       return message;
@@ -131,6 +143,6 @@ public record Connector(RedisUrl url, @Nullable SSLSocketFactory tls, SentinelOp
     return message
         + (tls == null
             ? " (if it requires TLS, use rediss://)"
-            : " (check that it uses TLS, and whether it requires --source-cert)");
+            : " (check that it uses TLS, and whether it requires --" + role + "-cert)");
   }
 }

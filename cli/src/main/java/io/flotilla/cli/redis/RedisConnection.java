@@ -23,6 +23,7 @@ public final class RedisConnection implements AutoCloseable {
   /** The limit on every string that is not a value, such as a key's name. */
   static final int MAX_STRING_BYTES = 8 << 20;
 
+  private final String role;
   private final HostPort address;
   private final Socket transport;
   private final RespWriter out;
@@ -30,7 +31,9 @@ public final class RedisConnection implements AutoCloseable {
   private int database;
 
   /** Creates a connection over {@code socket}, which is the transport or a TLS layer on it. */
-  RedisConnection(HostPort address, Socket transport, Socket socket) throws IOException {
+  RedisConnection(String role, HostPort address, Socket transport, Socket socket)
+      throws IOException {
+    this.role = role;
     this.address = address;
     this.transport = transport;
     this.out = new RespWriter(socket.getOutputStream());
@@ -73,19 +76,22 @@ public final class RedisConnection implements AutoCloseable {
   /** Throws if the reply to this command is an error. */
   void check(RedisReply reply, String command) throws IOException {
     if (reply.isTemporaryError()) {
-      throw new IOException("the source at " + address + " replied: " + reply.text());
+      throw new IOException("the " + role + " at " + address + " replied: " + reply.text());
     }
     if (reply.isError()) {
       throw new CliException(
           ExitCode.REFUSED,
-          "source-refused",
-          "The source at "
+          role + "-refused",
+          "The "
+              + role
+              + " at "
               + address
               + " refused "
               + command
               + " ("
               + reply.text().strip()
-              + "). Allow it for this user, or migrate a dump with `flotilla import`.");
+              + "). Allow it for this user"
+              + (role.equals("source") ? ", or migrate a dump with `flotilla import`." : "."));
     }
   }
 

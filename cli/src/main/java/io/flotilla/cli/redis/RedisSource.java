@@ -129,6 +129,16 @@ public final class RedisSource implements AutoCloseable {
         found.stream().flatMap(master -> master.databases().stream()).distinct().sorted().toList();
   }
 
+  /**
+   * Reads the state of the URL's server, and takes it for the only master even if it is a replica.
+   */
+  public ServerInfo refreshSingle() throws IOException {
+    ServerInfo server = info(entry, "default");
+    masters = List.of(server);
+    databases = server.databases();
+    return server;
+  }
+
   private ServerInfo entryServer() throws IOException {
     if (sentinelLookup == null) {
       sentinelLookup = SentinelLookup.run(connector);

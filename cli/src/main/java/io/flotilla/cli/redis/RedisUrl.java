@@ -40,6 +40,15 @@ public record RedisUrl(HostPort address, boolean tls, String user, String passwo
     this(address, tls, user, password, 0);
   }
 
+  /** Parses the URL of a server with another {@linkplain Connector#role role} than "source". */
+  public static RedisUrl parse(String text, String role) {
+    try {
+      return parse(text);
+    } catch (CliException e) { // The message has no part of the input.
+      throw new CliException(e.exitCode(), e.reason(), e.userMessage().replace("source", role), e);
+    }
+  }
+
   public static RedisUrl parse(String text) {
     Matcher url = FORM.matcher(text.strip());
     if (!url.matches()) {

@@ -177,7 +177,7 @@ final class RespReader {
     position = 0;
     int count = in.read(buffer, limit, buffer.length - limit);
     if (count < 0) {
-      throw new EOFException("the source closed the connection");
+      throw new EOFException("the Redis server closed the connection");
     }
     limit += count;
     received += count;
@@ -208,6 +208,6 @@ final class RespReader {
   }
 
   static ProtocolException malformed() {
-    return new ProtocolException("the source's reply does not follow the Redis protocol");
+    return new ProtocolException("the server's reply does not follow the Redis protocol");
   }
 }

@@ -20,35 +20,42 @@ import org.jspecify.annotations.Nullable;
 
 /** Builds the TLS configuration for a source from PEM files. */
 public final class SourceTls {
-  private static final String REASON = "bad-source-tls";
-
   private SourceTls() {}
 
   /**
    * Returns a factory for TLS sockets.
    *
+   * @param role see {@link Connector}
    * @param authorities the trusted CAs; null for those of the JDK
    * @param certificate the client's certificate chain, if the source requires one
    * @param key its private key; null if it is in the certificate's file
    */
   public static SSLSocketFactory sockets(
-      @Nullable Path authorities, @Nullable Path certificate, @Nullable Path key) {
+      String role, @Nullable Path authorities, @Nullable Path certificate, @Nullable Path key) {
     try {
       SSLContext context = SSLContext.getInstance("TLS");
       context.init(
-          certificate == null ? null : identity(certificate, key == null ? certificate : key),
-          authorities == null ? null : trust(authorities),
+          certificate == null ? null : identity(role, certificate, key == null ? certificate : key),
+          authorities == null ? null : trust(role, authorities),
           null);
       return context.getSocketFactory();
     } catch (GeneralSecurityException | IOException e) {
       throw new CliException(
-          ExitCode.USAGE, REASON, "Cannot use the source's TLS files: " + e.getMessage() + ".", e);
+          ExitCode.USAGE,
+          reason(role),
+          "Cannot use the " + role + "'s TLS files: " + e.getMessage() + ".",
+          e);
     }
   }
 
-  private static TrustManager[] trust(Path file) throws GeneralSecurityException, IOException {
+  private static String reason(String role) {
+    return "bad-" + role + "-tls";
+  }
+
+  private static TrustManager[] trust(String role, Path file)
+      throws GeneralSecurityException, IOException {
     KeyStore store = emptyStore();
-    for (X509Certificate authority : CertificateFile.readServerAuthorities(file, REASON)) {
+    for (X509Certificate authority : CertificateFile.readServerAuthorities(file, reason(role))) {
       store.setCertificateEntry("ca" + store.size(), authority);
     }
     TrustManagerFactory factory =
@@ -57,22 +64,24 @@ public final class SourceTls {
     return factory.getTrustManagers();
   }
 
-  private static KeyManager[] identity(Path certificate, Path keyFile)
+  private static KeyManager[] identity(String role, Path certificate, Path keyFile)
       throws GeneralSecurityException, IOException {
     X509Certificate[] chain =
-        CertificateFile.read(certificate, REASON).toArray(X509Certificate[]::new);
+        CertificateFile.read(certificate, reason(role)).toArray(X509Certificate[]::new);
     PrivateKey key =
         PrivateKeyFile.read(
             keyFile,
             problem ->
                 new CliException(
                     ExitCode.USAGE,
-                    REASON,
+                    reason(role),
                     "Cannot read a key from "
                         + keyFile
                         + ": "
                         + problem
-                        + ". Check --source-key."));
+                        + ". Check --"
+                        + role
+                        + "-key."));
     KeyStore store = emptyStore();
     store.setKeyEntry("client", key, new char[0], chain);
     KeyManagerFactory factory =

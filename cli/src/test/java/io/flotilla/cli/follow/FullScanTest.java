@@ -51,7 +51,7 @@ final class FullScanTest {
   FullScanTest(@TempDir Path directory) throws IOException {
     redis = RedisProcess.start(directory);
     RedisUrl url = RedisUrl.parse("redis://127.0.0.1:" + redis.port());
-    source = new RedisSource(new Connector(url, null, new SentinelOptions("", "")));
+    source = new RedisSource(new Connector(url, null, new SentinelOptions("", ""), "source"));
     source
         .connection(url.address())
         .call(

@@ -204,6 +204,7 @@ final class ClusterStatuses {
                 .toList())
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
         .addAllWarnings(ArchiveWarnings.of(responses.values()))
+        .addAllWarnings(RedisReplicaWarnings.of(nodes, state.getLiveMigration()))
         .addAllWarnings(IndexStatuses.warnings(responses.values()))
         .addAllSearchIndexes(IndexStatuses.of(state, shards, responses))
         .setLeaderZone(ClusterSettings.LEADER_ZONE.in(state))

@@ -21,11 +21,13 @@ import io.flotilla.node.scripts.LibrarySync;
 import io.flotilla.node.search.IndexSync;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.MigrationStatus;
+import io.flotilla.proto.follow.CompareKeysRequest;
 import io.flotilla.proto.follow.CountKeysRequest;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.FenceToken;
 import io.flotilla.proto.follow.FollowGrpc;
 import io.flotilla.proto.follow.GetMigrationRequest;
+import io.flotilla.proto.follow.KeyComparison;
 import io.flotilla.proto.follow.KeyCounts;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
@@ -190,6 +192,19 @@ final class FollowService extends FollowGrpc.FollowImplBase {
                   limits(),
                   System::currentTimeMillis)
               .run(request);
+        });
+  }
+
+  @Override
+  public void compareKeys(CompareKeysRequest request, StreamObserver<KeyComparison> out) {
+    respond(
+        out,
+        state -> {
+          request
+              .getValuesList()
+              .forEach(value -> checkDatabase(value.getKey().getDatabase(), state));
+          return new KeySync(shards(state, 0, 0), limits(), System::currentTimeMillis)
+              .compareWithReplica(request.getValuesList());
         });
   }
 

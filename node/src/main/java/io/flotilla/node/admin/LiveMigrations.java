@@ -83,7 +83,16 @@ final class LiveMigrations {
 
   /** Rejects an import or restore before it changes settings or users. */
   static void requireNone(MetadataState state) {
-    if (MigrationFence.of(state.getLiveMigration()).isActive()) {
+    MigrationFence fence = MigrationFence.of(state.getLiveMigration());
+    if (fence.left()) {
+      throw new AdminException(
+          Kind.FAILED_PRECONDITION,
+          "cluster-left",
+          "the cluster has been left for "
+              + state.getLiveMigration().getSource()
+              + ": to write here again, run `flotilla leave --undo` with that URL");
+    }
+    if (fence.isActive()) {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "migration-target",
@@ -100,6 +109,9 @@ final class LiveMigrations {
             switch (migration.getState()) {
               case STATE_CUT_OVER -> "cut-over";
               case STATE_ABANDONED -> "abandoned";
+              case STATE_LEAVING, STATE_PROMOTING -> "leaving";
+              case STATE_LEFT -> "left";
+              case STATE_RESUMED -> "resumed";
               default -> "copying";
             })
         .setSource(migration.getSource())
@@ -117,6 +129,9 @@ final class LiveMigrations {
         switch (latest.getState()) {
           case STATE_CUT_OVER -> "another `flotilla follow` has completed the cut-over";
           case STATE_ABANDONED -> "the migration was abandoned";
+          case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT ->
+              "another `flotilla leave` has stopped writes, for " + latest.getSource();
+          case STATE_RESUMED -> "another command has undone `flotilla leave`";
           default -> "another `flotilla follow` now copies from " + latest.getSource();
         });
   }

@@ -88,7 +88,10 @@ public final class CopiedMetadata {
             .setPutLiveMigration(
                 migration.toBuilder()
                     .setRevision(migration.getRevision() + 1)
-                    .setState(LiveMigration.State.STATE_ABANDONED)
+                    .setState(
+                        MigrationFence.of(migration).left()
+                            ? LiveMigration.State.STATE_RESUMED
+                            : LiveMigration.State.STATE_ABANDONED)
                     .setEndedMillis(nowMillis)
                     .clearUndoCommands())
             .build());

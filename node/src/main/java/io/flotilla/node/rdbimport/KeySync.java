@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.proto.admin.ImportCounts;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.proto.admin.ImportLeftOut;
+import io.flotilla.proto.follow.KeyComparison;
 import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.KeyProblem;
 import io.flotilla.proto.follow.SourceValue;
@@ -72,6 +73,8 @@ public final class KeySync {
 
   private record Difference(Item item, String reason) {}
 
+  private static final String NOT_COMPARED = "copied, but not compared: ";
+
   private final FencedShards shards;
   private final ValueLimits limits;
   private final LongSupplier wallMillis;
@@ -98,11 +101,11 @@ public final class KeySync {
     if (request.getCompareBefore() || request.getCompareAfter()) {
       List<Item> items = decoded.toList();
       if (request.getCompareBefore()) {
-        items = itemsOf(compare(items, Duration.ZERO));
+        items = itemsOf(compare(items, Duration.ZERO, false));
       }
       written = write(items.stream(), pack);
       if (request.getCompareAfter()) {
-        readBack(items);
+        readBack(items, false).forEach(each -> report(each.item(), each.reason()));
       }
     } else {
       written = write(decoded, pack);
@@ -110,6 +113,21 @@ public final class KeySync {
     SyncKeysResponse.Builder response = SyncKeysResponse.newBuilder().setWritten(written);
     problems.values().forEach(response::addProblems);
     return response.build();
+  }
+
+  /** Compares keys with the values that a Redis replica has, and writes nothing. */
+  public KeyComparison compareWithReplica(List<SourceValue> values) {
+    List<Item> items = new ArrayList<>(decode(values, false).toList());
+    items.removeIf(item -> problems.containsKey(item.source().getKey()));
+    KeyComparison.Builder result = KeyComparison.newBuilder().addAllNotCompared(problems.keySet());
+    for (Difference difference : readBack(items, true)) {
+      if (difference.reason().startsWith(NOT_COMPARED)) {
+        result.addNotCompared(difference.item().source().getKey());
+      } else {
+        result.addDifferent(difference.item().source().getKey());
+      }
+    }
+    return result.build();
   }
 
   /** Lazily decodes the keys to store or delete. */
@@ -206,21 +224,21 @@ public final class KeySync {
     }
   }
 
-  private void readBack(List<Item> written) {
+  private List<Difference> readBack(List<Item> written, boolean asReplicated) {
     List<Item> suspects = written;
     List<Difference> differences = List.of();
     for (Duration horizon : READ_BACK_HORIZONS) {
-      differences = compare(suspects, horizon);
+      differences = compare(suspects, horizon, asReplicated);
       suspects = itemsOf(differences);
     }
-    differences.forEach(each -> report(each.item(), each.reason()));
+    return differences;
   }
 
   private static List<Item> itemsOf(List<Difference> differences) {
     return differences.stream().map(Difference::item).toList();
   }
 
-  private List<Difference> compare(List<Item> items, Duration horizon) {
+  private List<Difference> compare(List<Item> items, Duration horizon, boolean asReplicated) {
     long horizonMillis = wallMillis.getAsLong() + horizon.toMillis();
     List<FencedShards.Routed> work = new ArrayList<>();
     for (Item item : items) {
@@ -228,12 +246,13 @@ public final class KeySync {
           item.route(
               ImportBatch.compare(item.name()).toBuilder()
                   .setHorizonMillis(horizonMillis)
+                  .setAsReplicated(asReplicated)
                   .build()));
     }
     List<LoadOutcome> outcomes = shards.run(work);
     List<Difference> differences = new ArrayList<>();
     for (int i = 0; i < items.size(); i++) {
-      String reason = difference(items.get(i), outcomes.get(i), horizonMillis);
+      String reason = difference(items.get(i), outcomes.get(i), horizonMillis, asReplicated);
       if (reason != null) {
         differences.add(new Difference(items.get(i), reason));
       }
@@ -241,14 +260,15 @@ public final class KeySync {
     return differences;
   }
 
-  private static @Nullable String difference(Item item, LoadOutcome stored, long horizonMillis) {
+  private static @Nullable String difference(
+      Item item, LoadOutcome stored, long horizonMillis, boolean asReplicated) {
     if (!stored.getError().isEmpty()) {
-      return "copied, but not compared: " + stored.getError();
+      return NOT_COMPARED + stored.getError();
     }
     Value value = item.value();
     ByteString expected =
         value != null && outlives(item.expiresAtMillis(), horizonMillis)
-            ? ByteString.copyFrom(ValueFingerprint.of(value, horizonMillis))
+            ? ByteString.copyFrom(ValueFingerprint.of(value, horizonMillis, asReplicated))
             : ByteString.EMPTY;
     ByteString actual =
         outlives(stored.getDeadlineMillis(), horizonMillis)

@@ -302,7 +302,9 @@ public final class LocalImportExecutor {
       b.setDeadlineMillis(expiresAt.value());
     }
     if (outcomes.get(0) instanceof Reply.Bulk dumped) {
-      byte[] fingerprint = ValueFingerprint.of(decode(dumped.bytes()), work.getHorizonMillis());
+      byte[] fingerprint =
+          ValueFingerprint.of(
+              decode(dumped.bytes()), work.getHorizonMillis(), work.getAsReplicated());
       b.setFingerprint(ByteString.copyFrom(fingerprint));
     } else if (outcomes.get(0) instanceof Reply.Error tooLarge) {
       b.setError(tooLarge.text());

@@ -29,11 +29,14 @@ import java.security.NoSuchAlgorithmException;
 final class ValueFingerprint {
   private final MessageDigest digest = sha256();
   private final MessageDigest elementDigest = sha256();
+  private final boolean asReplicated;
   private long sum;
   private long otherSum;
   private long count;
 
-  private ValueFingerprint() {}
+  private ValueFingerprint(boolean asReplicated) {
+    this.asReplicated = asReplicated;
+  }
 
   private static MessageDigest sha256() {
     try {
@@ -45,15 +48,18 @@ final class ValueFingerprint {
 
   /** Returns the fingerprint of a value. */
   static byte[] of(Value value) {
-    return of(value, 0);
+    return of(value, 0, false);
   }
 
   /**
    * Returns the fingerprint that a value will have at a later time, when hash fields have expired.
    * It is empty if no field will remain.
+   *
+   * @param asReplicated whether to omit a stream's delivery times and greatest deleted ID, which a
+   *     Redis replica does not receive exactly
    */
-  static byte[] of(Value value, long horizonMillis) {
-    ValueFingerprint fingerprint = new ValueFingerprint();
+  static byte[] of(Value value, long horizonMillis, boolean asReplicated) {
+    ValueFingerprint fingerprint = new ValueFingerprint(asReplicated);
     byte[] bytes = fingerprint.digest(value, horizonMillis);
     return value instanceof HashValue && fingerprint.count == 0 ? new byte[0] : bytes;
   }
@@ -124,7 +130,7 @@ final class ValueFingerprint {
 
   private void stream(StreamValue stream) {
     add(digest, stream.lastId());
-    add(digest, stream.maxDeletedId());
+    add(digest, asReplicated ? StreamId.MIN : stream.maxDeletedId());
     add(digest, stream.entriesAdded());
     stream.range(
         StreamId.MIN,
@@ -157,7 +163,7 @@ final class ValueFingerprint {
       add(elementDigest, group.name());
       add(elementDigest, entry.consumerName());
       add(elementDigest, entry.id());
-      add(elementDigest, entry.deliveredMillis());
+      add(elementDigest, asReplicated ? 0 : entry.deliveredMillis());
       add(elementDigest, entry.deliveries());
       addUnordered();
       StreamId next = entry.id().next();

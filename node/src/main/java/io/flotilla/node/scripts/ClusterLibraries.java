@@ -274,9 +274,9 @@ final class ClusterLibraries {
       throw new CommandException(
           "ERR functions require a newer feature level; run 'flotilla upgrade finalize'");
     }
-    if (MigrationFence.of(before.getLiveMigration()).run() != migrationRun) {
-      throw new CommandException(
-          migrationRun == 0 ? MigrationFence.READ_ONLY : MigrationFence.STALE_RUN);
+    MigrationFence fence = MigrationFence.of(before.getLiveMigration());
+    if (fence.run() != migrationRun) {
+      throw new CommandException(migrationRun == 0 ? fence.rejection() : MigrationFence.STALE_RUN);
     }
     Map<String, Long> versions = versions(before);
     LibrarySet updated =

@@ -81,9 +81,9 @@ final class ClusterIndexes {
       return new ApplyResult.Already(before.getVersion());
     }
     requireLevel(before);
-    if (MigrationFence.of(before.getLiveMigration()).run() != migrationRun) {
-      throw new CommandException(
-          migrationRun == 0 ? MigrationFence.READ_ONLY : MigrationFence.STALE_RUN);
+    MigrationFence fence = MigrationFence.of(before.getLiveMigration());
+    if (fence.run() != migrationRun) {
+      throw new CommandException(migrationRun == 0 ? fence.rejection() : MigrationFence.STALE_RUN);
     }
     indexes.validate(before.getFeatureLevel());
     ReplaceSearchIndexes request =

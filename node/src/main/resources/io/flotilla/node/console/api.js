@@ -12,7 +12,9 @@
  *   keys: number, keys_unknown: boolean}} Shard
  * @typedef {{node_id: string, name: string, zone: string, reachable: boolean, phase: string, not_ready: string, version: string,
  *   client: Endpoint, http: Endpoint, http_tls: boolean, uptime_seconds: number, client_connections: number, heap_max_bytes: number,
- *   short_of: string[], unreachable_peers: {node_id: string, reason: string}[]}} ClusterNode
+ *   short_of: string[], unreachable_peers: {node_id: string, reason: string}[], redis_replicas: RedisReplica[]}} ClusterNode
+ * @typedef {{address: string, state: string, offset: number, acknowledged_offset: number, backlog_limit_bytes: number,
+ *   lag_millis: number, requirements: string[]}} RedisReplica
  * @typedef {{cluster_id: string, health: Health, problems: string[], remedies: Remedy[], epoch: number, feature_level: number,
  *   slots_assigned: number, slots_served: number, metadata: Group, nodes: ClusterNode[], shards: Shard[],
  *   answered_by: string, warnings: string[], leader_zone: string, migration: Migration | null, search_indexes: SearchIndex[],

@@ -11,6 +11,7 @@ import { renderMigration } from "./migration.js";
 import { renderNodes } from "./nodes.js";
 import { renderOperations } from "./operations.js";
 import { renderOverview } from "./overview.js";
+import { renderRedisReplicas } from "./redis-replicas.js";
 import { initReplicas, renderReplicas } from "./replicas.js";
 import { renderSlots } from "./slots.js";
 import { initTheme } from "./theme.js";
@@ -34,6 +35,7 @@ function drawState() {
     renderReplicas(state.status);
     renderSlots(state);
     renderIndexes(state.status.search_indexes);
+    renderRedisReplicas(state.status.nodes);
     renderTransactions(state.transactions, state.status.cross_shard);
     renderOperations(state.operations);
   }

@@ -1,4 +1,4 @@
-// The migration from Redis whose target this cluster is.
+// The migration from Redis whose target this cluster is, or the one to Redis.
 
 import { badge, byId, command, h, render } from "./dom.js";
 import { moment } from "./format.js";
@@ -8,10 +8,30 @@ import { moment } from "./format.js";
 /** The cluster remembers its last migration permanently, but the outcome needs attention only at first. */
 const SHOW_ENDED_MILLIS = 24 * 60 * 60 * 1000;
 
+const LEAVE_STATES = ["leaving", "left", "resumed"];
+
 /** @param {Migration | null} migration */
 export function renderMigration(migration) {
-  const isShown = migration && (migration.state === "copying" || Date.now() - migration.ended_millis < SHOW_ENDED_MILLIS);
-  render(byId("migration"), isShown && describe(migration));
+  const isShown = migration && (migration.read_only_databases > 0 || Date.now() - migration.ended_millis < SHOW_ENDED_MILLIS);
+  render(byId("migration"), isShown && (LEAVE_STATES.includes(migration.state) ? describeLeave(migration) : describe(migration)));
+}
+
+/** @param {Migration} migration */
+function describeLeave({ state, source, started_millis, ended_millis }) {
+  const heading = h(
+    "div",
+    { class: "heading" },
+    h("h2", {}, "Migration to ", h("bdi", {}, source)),
+    badge(state === "resumed" ? "ok" : "warning", state),
+  );
+  if (state === "resumed") {
+    return [heading, h("p", {}, `Undone at ${moment(ended_millis)}. Clients may write to this cluster.`)];
+  }
+  return [
+    heading,
+    h("p", {}, `Since ${moment(started_millis)}, clients' writes fail with READONLY.`),
+    h("p", { class: "muted" }, "To allow writes here again: ", command(`flotilla leave ${source} --undo`)),
+  ];
 }
 
 /** @param {Migration} migration */

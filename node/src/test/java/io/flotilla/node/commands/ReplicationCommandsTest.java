@@ -1,6 +1,5 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.statemachine.command.FeatureLevel;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -9,6 +8,7 @@ import io.flotilla.node.resp.Connection;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
 import java.net.InetAddress;

@@ -69,6 +69,7 @@ final class ProtocolTextsTest {
                     Meter.OUT_OF_MEMORY,
                     Meter.replyTooLarge(1 << 20),
                     MigrationFence.READ_ONLY,
+                    MigrationFence.LEFT,
                     RedisErrors.execAbort(RedisErrors.NO_SUCH_KEY))
                 .map(Reply.Error::text))
         .containsExactly(
@@ -78,6 +79,9 @@ final class ProtocolTextsTest {
             "READONLY You can't write against a read only replica. This cluster is the target of a"
                 + " migration: finish it with 'flotilla follow --cut-over', or run 'flotilla"
                 + " migration abandon'",
+            "READONLY You can't write against a read only replica. This cluster has been left for a"
+                + " Redis server, which 'flotilla status' names: write there, or run 'flotilla leave"
+                + " --undo'",
             "EXECABORT Transaction discarded because of: ERR no such key");
   }
 }

@@ -8,6 +8,7 @@ import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
+import io.flotilla.testing.redis.RedisProcess;
 import java.io.IOException;
 import java.net.URI;
 import java.net.URLEncoder;
@@ -56,7 +57,10 @@ final class MonitoringTest {
   @SuppressWarnings("try") // the process is accessed through its port
   void everyExpressionFindsDataAndQuorumLossRaisesAlerts() throws Exception {
     Path program = DebianProgram.find("prometheus");
-    try (NodesInProcess nodes = new NodesInProcess(directory, 3);
+    try (NodesInProcess nodes = new NodesInProcess(directory, 3).withPlainPorts();
+        RedisProcess replica =
+            RedisProcess.start(
+                directory, "--replicaof", "127.0.0.1", "" + nodes.port("n1", "plain"));
         DebianProgram prometheus = startPrometheus(program, nodes)) {
       nodes.startAll();
       RaftHost raft = Objects.requireNonNull(nodes.node("n1").member()).raft();
@@ -77,6 +81,9 @@ final class MonitoringTest {
       awaitData("flotilla_shard_log_bytes > 0 and flotilla_shard_snapshot_bytes > 0");
       // Disk usage, heap usage and startup behavior depend on the host.
       awaitData("absent(ALERTS{alertname!~'Flotilla(Disk|Heap|LeadersFlap|Secret).*'})");
+
+      replica.close();
+      awaitData("ALERTS{alertname='FlotillaRedisReplicaOffline'}");
 
       nodes.stop("n2");
       nodes.stop("n3");

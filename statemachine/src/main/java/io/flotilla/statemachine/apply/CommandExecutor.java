@@ -490,9 +490,7 @@ final class CommandExecutor {
       }
     }
     Reply notServed = requiredSlots.rejection(scope, !fromMigration);
-    return notServed == null && readOnly
-        ? RedisErrors.execAbort(MigrationFence.READ_ONLY)
-        : notServed;
+    return notServed == null && readOnly ? RedisErrors.execAbort(fence.rejection()) : notServed;
   }
 
   /** These need no slot: the channel of SPUBLISH is not a key. */
@@ -573,7 +571,7 @@ final class CommandExecutor {
       beginCommand(context.meter(), command, argv);
       return switch (command.body()) {
         case Body.Write write ->
-            isReadOnly(scope, command, argv) ? MigrationFence.READ_ONLY : call(write, argv);
+            isReadOnly(scope, command, argv) ? fence.rejection() : call(write, argv);
         case Body.Read read ->
             context.meter().checkedRead(executeRead(command, read, context, argv));
         case Body.Fixed fixed -> fixed.reply();

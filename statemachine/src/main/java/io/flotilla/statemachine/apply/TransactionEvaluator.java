@@ -482,7 +482,7 @@ final class TransactionEvaluator {
     private Reply call(Operation.Call call) {
       Command command = commandOf(call);
       if (fence.covers(command, call.argv(), call.database())) {
-        return MigrationFence.READ_ONLY;
+        return fence.rejection();
       }
       if (command.coverage().hasUnnamedKeys()) {
         // The coordinator has validated the arguments.

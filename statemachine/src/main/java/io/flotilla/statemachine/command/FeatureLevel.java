@@ -239,6 +239,9 @@ public final class FeatureLevel {
   /** From this level on, a group checks each member's watched keys, and finds the locked ones. */
   public static final int INDEPENDENT_MEMBERS = 6;
 
+  /** From this level on, {@code flotilla leave} can stop client writes. */
+  public static final int LEAVING = 6;
+
   /** From this level on, a script goes to its coordinator before it is too large to be undone. */
   public static final int EARLY_REDIRECTION = 6;
 

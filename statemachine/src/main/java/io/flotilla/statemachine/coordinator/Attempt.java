@@ -597,7 +597,7 @@ final class Attempt implements AutoCloseable {
       Queued queued = from.queue.get(i);
       Reply reply = evaluated.replies().get(i);
       if (reply instanceof Reply.Error error
-          && (queued.mustSucceed || error.equals(MigrationFence.READ_ONLY))) {
+          && (queued.mustSucceed || MigrationFence.isRejection(error))) {
         throw AttemptFailed.rejected(error);
       }
       if (queued.operation instanceof Operation.Version && reply.equals(Operation.UNSTABLE)) {

@@ -205,7 +205,7 @@ public final class Coordinator {
     boolean exceedsLimit =
         (cause instanceof Cause.Rejected(Reply.Error error)
                 && !error.equals(Meter.OUT_OF_MEMORY)
-                && !error.equals(MigrationFence.READ_ONLY))
+                && !MigrationFence.isRejection(error))
             || (outcome instanceof Outcome.Failed failed
                 && failed.failure() == Shards.Failure.TOO_LARGE);
     return exceedsLimit

@@ -7,8 +7,8 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.settings.MigrationFence;
 
 /**
- * The record of the latest migration from Redis. Every change is a compare-and-set, so only one of
- * a concurrent cut-over, takeover and abandonment succeeds.
+ * The record of the latest migration from or to Redis. Every change is a compare-and-set, so only
+ * one of a concurrent cut-over, takeover and abandonment succeeds.
  */
 final class LiveMigrationRegistry {
   /** Enough for the run IDs and undo commands of a Redis Cluster with 1,000 nodes. */
@@ -29,8 +29,7 @@ final class LiveMigrationRegistry {
     }
     if (next.getId().isEmpty()
         || next.getRun() == 0
-        || next.getState() == LiveMigration.State.STATE_UNSPECIFIED
-        || next.getState() == LiveMigration.State.UNRECOGNIZED
+        || !exists(next.getState(), featureLevel)
         || !DatabaseArguments.exists(next.getDatabases() - 1L)
         || next.getSerializedSize() > MAX_BYTES) {
       return results.invalid(
@@ -50,6 +49,15 @@ final class LiveMigrationRegistry {
     }
     current = next;
     return results.applied(index);
+  }
+
+  private static boolean exists(LiveMigration.State state, int featureLevel) {
+    return switch (state) {
+      case STATE_STARTING, STATE_COPYING, STATE_CUT_OVER, STATE_ABANDONED -> true;
+      case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT, STATE_RESUMED ->
+          featureLevel >= FeatureLevel.LEAVING;
+      case STATE_UNSPECIFIED, UNRECOGNIZED -> false;
+    };
   }
 
   MigrationFence fence() {

@@ -94,6 +94,17 @@ final class MigrationFenceTest {
   }
 
   @Test
+  void clusterThatHasBeenLeftSaysSo() {
+    fence(shard, new MigrationFence(RUN, 16, true));
+
+    assertThat(shard.run(15, "SET k v")).startsWith("-READONLY ").contains("has been left");
+    assertThat(shard.exec(0, "SET k v")).contains("EXECABORT", "has been left");
+
+    fence(shard, MigrationFence.NONE);
+    assertThat(shard.run(0, "SETNX k v")).isEqualTo("1");
+  }
+
+  @Test
   void transactionIsDiscardedWhole() {
     fence(shard, DATABASE_0);
 

@@ -102,6 +102,26 @@ final class LiveMigrationRegistryTest {
   }
 
   @Test
+  void leavingNeedsLevel6() {
+    apply(Clusters.formPlain(5));
+
+    assertThat(put(copying(1).setState(State.STATE_LEAVING))).isInstanceOf(Invalid.class);
+  }
+
+  @Test
+  void delayedPromotionLosesToAnUndo() {
+    apply(Clusters.formPlain(6));
+    put(copying(1).setState(State.STATE_LEAVING));
+    assertThat(loadLibrary(0)).isInstanceOf(Conflict.class);
+
+    assertThat(put(copying(2).setState(State.STATE_RESUMED))).isInstanceOf(Applied.class);
+
+    assertThat(put(copying(2).setState(State.STATE_PROMOTING))).isInstanceOf(Conflict.class);
+    assertThat(put(copying(3).setState(State.STATE_PROMOTING))).isInstanceOf(Conflict.class);
+    assertThat(loadLibrary(0)).isInstanceOf(Applied.class);
+  }
+
+  @Test
   void nothingIsRecordedBelowLevel4() {
     apply(Clusters.formPlain(3));
 
