@@ -11,8 +11,10 @@ import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
+import redis.clients.jedis.exceptions.JedisDataException;
 
 /** Writes to a standalone source until it refuses writes. Most commands are not idempotent. */
 final class Writer implements AutoCloseable {
@@ -44,16 +46,27 @@ final class Writer implements AutoCloseable {
   private final Random random = new Random(TestSeed.get());
   private final List<String> commands = new ArrayList<>(COMMANDS);
   private final AtomicLong increments = new AtomicLong();
+  private final boolean ignoresErrors;
   private final Client client;
   private final Future<?> task;
 
   Writer(Source source) {
-    client = new Client(source.port);
+    this(source.port, source::supports, false);
+  }
+
+  /** Writes to a plain port, also while that fails over. It sets no TTLs of hash fields. */
+  Writer(int plainPort) {
+    this(plainPort, "FUNCTION"::equals, true);
+  }
+
+  private Writer(int port, Predicate<String> supports, boolean ignoresErrors) {
+    this.ignoresErrors = ignoresErrors;
+    client = new Client(port);
     client.call("XGROUP CREATE stream group 0 MKSTREAM");
-    if (source.supports("FUNCTION")) { // Older versions cannot refuse a script's writes.
+    if (supports.test("FUNCTION")) { // Older versions cannot refuse a script's writes.
       commands.add("EVAL redis.call('incr','undeclared:#');redis.call('incr','other:#') 0");
     }
-    if (source.supports("HSETEX")) {
+    if (supports.test("HSETEX")) {
       commands.add("HSETEX " + SHORT_LIVED + "hash:# PX 1#0 FIELDS 1 # v");
     }
     commands.forEach(this::write);
@@ -66,9 +79,21 @@ final class Writer implements AutoCloseable {
   }
 
   private void write(String template) {
-    client.call(PLACEHOLDER.matcher(template).replaceAll(match -> "" + random.nextInt(50)));
-    client.call("INCR counter");
-    increments.incrementAndGet();
+    try {
+      client.call(PLACEHOLDER.matcher(template).replaceAll(match -> "" + random.nextInt(50)));
+      client.call("INCR counter");
+      increments.incrementAndGet();
+    } catch (JedisDataException e) {
+      if (!ignoresErrors) {
+        throw e;
+      }
+    }
+  }
+
+  /** Waits for some more acknowledged writes. */
+  void awaitProgress() {
+    long before = increments.get();
+    Awaitility.await("writes succeed").until(() -> increments.get() > before + 50);
   }
 
   /** Waits for the refusal, and returns how many increments of "counter" were acknowledged. */

@@ -26,6 +26,7 @@ final class BackupWriter {
   private final BackupReport.Builder report = BackupReport.newBuilder();
   private final boolean oldListpacks;
   private boolean unpaddedStreams;
+  private boolean forValkey;
   private long shardStartBytes;
   private List<SearchIndex> indexes = List.of();
 
@@ -71,7 +72,11 @@ final class BackupWriter {
         .setLibraries(metadata.getLibrariesCount())
         .setSearchIndexes(metadata.getSearchIndexesCount());
     indexes = metadata.getSearchIndexesList();
-    file.begin(rdb.number);
+    if (forValkey && rdb == RdbVersion.REDIS_7_4) {
+      file.beginForValkey();
+    } else {
+      file.begin(rdb.number);
+    }
     writeAuxFields(metadata, snapshotMillis, rdb.oldestRedis, version);
     file.sizes(keys, keysWithTtl);
     shardStartBytes = file.bytes();
@@ -98,6 +103,11 @@ final class BackupWriter {
     for (Library library : metadata.getLibrariesList()) {
       file.library(library.getCode().toByteArray());
     }
+  }
+
+  /** See {@link KeySelection#forValkey}. Call before {@link #begin}. */
+  void forValkey(boolean on) {
+    forValkey = on;
   }
 
   /** Whether the keys need {@link ListpackDialect#UNPADDED_STREAMS}. Valid after {@link #begin}. */

@@ -94,6 +94,7 @@ public final class ClusterBackup {
   private String retryReason = "";
   private @Nullable SnapshotListener listener;
   private boolean withKeys = true;
+  private boolean forValkey;
 
   /**
    * Creates a backup.
@@ -138,9 +139,11 @@ public final class ClusterBackup {
    *
    * @param writesFile false if only the listener needs the point in time
    */
-  public void runForReplica(boolean writesFile, SnapshotListener replica) throws BackupException {
+  public void runForReplica(boolean writesFile, boolean isValkey, SnapshotListener replica)
+      throws BackupException {
     listener = replica;
     withKeys = writesFile;
+    forValkey = isValkey;
     ClusterSnapshot snapshot = snapshot();
     try {
       if (writesFile) {
@@ -180,7 +183,7 @@ public final class ClusterBackup {
                 random.nextLong(1, Long.MAX_VALUE),
                 attempt,
                 failedNodes,
-                new KeySelection(request.getSlotsList(), listener != null),
+                new KeySelection(request.getSlotsList(), listener != null, forValkey),
                 nodes,
                 executor);
         take(snapshot);
@@ -286,6 +289,7 @@ public final class ClusterBackup {
     ChunkBuffer chunks =
         new ChunkBuffer(bytes -> output.accept(BackupPart.newBuilder().setData(bytes).build()));
     BackupWriter file = new BackupWriter(chunks, request.getOldListpacks());
+    file.forValkey(forValkey);
     List<CutCount> counts = snapshot.parts().stream().map(part -> part.count).toList();
     file.begin(state.get(), snapshot.snapshotMillis(), counts, version);
     long previousBytes = 0;

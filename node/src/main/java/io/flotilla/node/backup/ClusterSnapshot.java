@@ -121,6 +121,7 @@ final class ClusterSnapshot {
               .setCutId(snapshotId)
               .addAllSlots(selection.slots())
               .setKeepsExpired(selection.keepsExpired())
+              .setForValkey(selection.forValkey())
               .build();
       parts.add(new Part(shard, leader, exporter(shard, leader, attempt), request));
     }

@@ -313,6 +313,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
         new RdbKeyWriter(
             chunks,
             unpaddedStreams ? ListpackDialect.UNPADDED_STREAMS : ListpackDialect.PADDED_STREAMS);
+    writer.forValkey(selection.forValkey());
     boolean[] hasLongStrings = {false};
     readerRef[0] =
         SnapshotKeyReader.of(

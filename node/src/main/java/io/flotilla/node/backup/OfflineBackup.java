@@ -140,7 +140,7 @@ public final class OfflineBackup {
     part.count =
         LocalBackupSnapshots.countKeys(
             part::open,
-            new KeySelection(part.slots(), false),
+            KeySelection.of(part.slots()),
             part.effects,
             BackupMemory.unlimited(),
             part.snapshot.keysCount().toBuilder()
@@ -164,7 +164,7 @@ public final class OfflineBackup {
     }
     LocalBackupSnapshots.exportKeys(
         part::open,
-        new KeySelection(part.slots(), false),
+        KeySelection.of(part.slots()),
         part.effects,
         BackupMemory.unlimited(),
         writer.hasUnpaddedStreams(),

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.backup.RdbExport.Content;
 import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.node.psync.ReplicaLink;
@@ -44,6 +45,7 @@ final class ReplicaFeed implements SessionFeature {
       long offset,
       boolean acceptsMarker,
       boolean acceptsNewId,
+      boolean isValkey,
       Content content) {
 
     boolean isPsync() {
@@ -125,10 +127,12 @@ final class ReplicaFeed implements SessionFeature {
       transfer.send(Ascii.bytes("+FULLRESYNC " + opened.replicationId() + " 0\r\n"));
     }
     opened.awaitTurn(transfer::keepAlive);
+    RdbExport file = opened.file(handshake.isValkey);
     if (handshake.acceptsMarker) {
-      transfer.sendFile(opened, handshake.content, permits);
+      transfer.sendFile(file, handshake.content, permits);
     } else {
-      transfer.sendFile(opened.withLength(transfer::announceLength), handshake.content, permits);
+      transfer.sendFile(
+          opened.withLength(file, transfer::announceLength), handshake.content, permits);
       opened.acknowledge(0); // Only a client that looks for the marker must find nothing after it.
     }
     return opened;

@@ -74,6 +74,7 @@ final class ReplicationCommands {
     boolean fileOnly;
     boolean acceptsMarker;
     boolean acceptsNewId;
+    boolean isValkey;
     long port;
     String host = "";
     Content content = Content.ALL;
@@ -154,7 +155,7 @@ final class ReplicationCommands {
           }
           case "IP-ADDRESS" ->
               options.host = HOST.matcher(shown(value)).matches() ? shown(value) : "";
-          case "VERSION" -> {}
+          case "VERSION" -> options.isValkey = true; // Redis does not send it.
           default ->
               throw new CommandException("ERR Unrecognized REPLCONF option: " + shown(argv[i]));
         }
@@ -191,6 +192,13 @@ final class ReplicationCommands {
     return Ascii.text(Arrays.copyOf(argument, Math.min(argument.length, 128)));
   }
 
+  /** The rule {@code -sync} keeps an administrator from reading all keys, so it covers PSYNC. */
+  private static boolean isDeniedSync(Session session) {
+    return session.context().registry().authenticator().permissions(session).selectors().stream()
+        .map(selector -> List.of(selector.toString().split(" ", -1)))
+        .anyMatch(rules -> rules.contains("-sync") && !rules.contains("+psync"));
+  }
+
   private record Sync(NodeInfo node, Semaphore transfers, boolean isPsync)
       implements CommandRunner {
     @Override
@@ -202,8 +210,9 @@ final class ReplicationCommands {
               || (!options.fileOnly && (options.isReplica || options.content == Content.NOTHING));
       boolean canStream =
           session.context().router().table().view().featureLevel() >= FeatureLevel.REDIS_REPLICAS;
-      if (session.featureIfUsed(ReplicaFeed.class) != null) {
-        request.completeWithoutReply();
+      if (isPsync && isDeniedSync(session)) {
+        request.complete(
+            Reply.error("NOPERM a user with the rule -sync needs +psync to run 'psync'"));
       } else if (isPsync && !Integers.isStrict(argv[2])) {
         request.complete(RedisErrors.NOT_AN_INTEGER);
       } else if (isPsync && argv.length > 3 && Ascii.equalsIgnoreCase(argv[3], "FAILOVER")) {
@@ -216,6 +225,7 @@ final class ReplicationCommands {
                 isPsync ? Integers.parseStrict(argv[2]) - 1 : 0,
                 options.acceptsMarker,
                 options.acceptsNewId,
+                options.isValkey,
                 options.content);
         session
             .feature(ReplicaFeed.class, unused -> new ReplicaFeed(session, handshake, transfers))

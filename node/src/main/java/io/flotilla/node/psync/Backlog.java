@@ -83,7 +83,9 @@ final class Backlog implements AutoCloseable {
   }
 
   private void beginBlock(long number) throws IOException {
-    if (memory.bytes() < MAX_HEAP_BYTES && memory.tryAdd(BLOCK_BYTES)) {
+    if (memory.bytes() < MAX_HEAP_BYTES
+        && environment.pool().remainingBytes(memory.use()) >= BLOCK_BYTES
+        && memory.tryAdd(BLOCK_BYTES)) {
       heapBlocks.put(number, new byte[BLOCK_BYTES]);
       return;
     }

@@ -4,6 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.node.backup.BackupException;
 import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.backup.RdbExport;
+import io.flotilla.node.backup.RdbExport.Content;
 import io.flotilla.proto.metadata.Library;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Shard;
@@ -21,7 +22,7 @@ import java.util.function.LongConsumer;
  * One connection's side of a replication stream. One thread writes the file and reads the stream;
  * any thread may acknowledge and close.
  */
-public final class ReplicaLink implements RdbExport, AutoCloseable {
+public final class ReplicaLink implements AutoCloseable {
 
   private static final Duration KEEP_ALIVE_INTERVAL = Duration.ofSeconds(1);
 
@@ -69,14 +70,18 @@ public final class ReplicaLink implements RdbExport, AutoCloseable {
     }
   }
 
-  /** Starts the stream, and writes the file that precedes it. */
-  @Override
-  public void write(Content content, Consumer<ByteString> output) throws IOException {
+  /** Returns an export that starts the stream, and writes the file that precedes it. */
+  public RdbExport file(boolean forValkey) {
+    return (content, output) -> write(content, forValkey, output);
+  }
+
+  private void write(Content content, boolean forValkey, Consumer<ByteString> output)
+      throws IOException {
     stream.startRecording();
     List<Library> libraries = content == Content.NOTHING ? List.of() : stream.firstLibraries;
     ClusterBackup backup = environment.backups().apply(() -> metadataWith(libraries), output);
     try {
-      backup.runForReplica(content == Content.ALL, new SnapshotListener());
+      backup.runForReplica(content == Content.ALL, forValkey, new SnapshotListener());
     } catch (BackupException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -96,10 +101,10 @@ public final class ReplicaLink implements RdbExport, AutoCloseable {
   }
 
   /** Returns an export that completes the file on this node, and reports its length first. */
-  public RdbExport withLength(LongConsumer length) {
+  public RdbExport withLength(RdbExport export, LongConsumer length) {
     return (content, output) -> {
       try (Backlog file = new Backlog(environment, Long.MAX_VALUE / 2)) {
-        write(
+        export.write(
             content,
             chunk -> {
               try {

@@ -196,7 +196,8 @@ final class ReplicaStream implements ShardReaders.Output {
     }
     if (lag.mergeDelay(now()).compareTo(MAX_MERGE_DELAY) > 0) {
       fail("changes of a shard have not arrived for " + MAX_MERGE_DELAY.toSeconds() + " seconds");
-    } else if (link == null && now() - disconnectedNanos > environment.maxDisconnection().toNanos()) {
+    } else if (link == null
+        && now() - disconnectedNanos > environment.maxDisconnection().toNanos()) {
       fail("it has not reconnected in time (psync.reconnect-seconds)");
     } else if (link != null && hasLoaded && acknowledges && backlog.start() < writtenOffset) {
       append(GETACK);

@@ -135,7 +135,8 @@ final class ShardReaders implements AutoCloseable {
       long moreBytes = closed ? 0 : merger.queuedBytes() - queues.bytes();
       if (moreBytes <= 0) {
         queues.add(moreBytes);
-      } else if (!queues.tryAdd(moreBytes)) {
+      } else if (moreBytes > environment.pool().remainingBytes(queues.use())
+          || !queues.tryAdd(moreBytes)) {
         fail("the changes that wait for another shard do not fit in the free memory");
       }
     } finally {

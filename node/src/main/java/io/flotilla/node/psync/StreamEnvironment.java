@@ -1,11 +1,11 @@
 package io.flotilla.node.psync;
 
-import java.time.Duration;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.backup.ClusterBackup;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.proto.metadata.MetadataState;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.concurrent.ExecutorService;
 import java.util.function.BiFunction;
 import java.util.function.BooleanSupplier;

@@ -363,7 +363,7 @@ public final class RunningNode implements AutoCloseable {
                       directory.path(),
                       () -> !guard.isNearlyLow(),
                       (long) config.of(ConfigKeys.PSYNC_BACKLOG_MEBIBYTES) << 20,
-Duration.ofSeconds(config.of(ConfigKeys.PSYNC_RECONNECT_SECONDS)),
+                      Duration.ofSeconds(config.of(ConfigKeys.PSYNC_RECONNECT_SECONDS)),
                       System::nanoTime))));
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));

@@ -11,6 +11,7 @@ import io.flotilla.node.routing.Route;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -108,6 +109,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
       connection.releaseRequest(cost);
       return;
     }
+    if (client.type() == ClientType.REPLICA && !isKeepAlive(argv)) {
+      connection.releaseRequest(cost);
+      connection.abort(); // The command could put replies or pushes into the replication stream.
+      return;
+    }
     if (passNanos == 0) {
       passNanos = context.nanoTime();
       client.active(passNanos);
@@ -117,6 +123,10 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     if (!replyQueue.isEmpty()) {
       drain();
     }
+  }
+
+  private static boolean isKeepAlive(byte[][] argv) {
+    return Ascii.equalsIgnoreCase(argv[0], "REPLCONF") || Ascii.equalsIgnoreCase(argv[0], "PING");
   }
 
   @Override

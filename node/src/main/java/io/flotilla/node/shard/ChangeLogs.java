@@ -52,6 +52,7 @@ public final class ChangeLogs {
   private final MemoryPool pool;
   private final Reservation memory;
   private final LongSupplier nanoTime;
+  private volatile int logCount = 1;
 
   public ChangeLogs(MemoryPool pool, LongSupplier nanoTime) {
     this.pool = pool;
@@ -116,6 +117,7 @@ public final class ChangeLogs {
         log.loss = leases.isEmpty() ? "" : log.loss;
       });
       logs.values().removeIf(log -> log.closed && log.entries.isEmpty());
+      logCount = Math.max(1, logs.size());
     } finally {
       lock.unlock();
     }
@@ -147,6 +149,12 @@ public final class ChangeLogs {
     }
   }
 
+  /** Only a single entry may exceed the share of a lasting holder. */
+  private boolean tryReserve(long bytes) {
+    return (memory.bytes() == 0 || bytes <= pool.remainingBytes(memory.use()))
+        && memory.tryAdd(bytes);
+  }
+
   private static long bytesOf(EntryChanges entry) {
     return OBJECT_BYTES * (1L + entry.getChangesCount()) + entry.getSerializedSize();
   }
@@ -175,7 +183,7 @@ public final class ChangeLogs {
     void beforeEntry(long index, ChangeRecorder recorder) {
       recording = index > neededAfterIndex && index > appliedIndex;
       if (recording) {
-        recorder.start(pool.limitBytes(memory.use()));
+        recorder.start(pool.limitBytes(memory.use()) / logCount); // All loops can record at once.
       }
     }
 
@@ -230,7 +238,7 @@ public final class ChangeLogs {
       if (entry.getChangesCount() == 0) {
         return;
       }
-      while (!memory.tryAdd(bytesOf(entry))) {
+      while (!tryReserve(bytesOf(entry))) {
         Log largest =
             logs.values().stream().max(Comparator.comparingLong(log -> log.bytes)).orElse(this);
         if (largest.entries.isEmpty()) {

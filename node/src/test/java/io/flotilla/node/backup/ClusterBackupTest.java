@@ -139,7 +139,7 @@ final class ClusterBackupTest {
     AtomicInteger reports = new AtomicInteger();
 
     SnapshotKeyReader.of(
-            new KeySelection(List.of(SlotRange.getDefaultInstance()), false),
+            KeySelection.of(List.of(SlotRange.getDefaultInstance())),
             new CommittedEffects(),
             BackupMemory.unlimited(),
             (database, key, value, expiresAtMillis) -> keys.incrementAndGet(),

@@ -1,6 +1,5 @@
 package io.flotilla.node.psync;
 
-import java.time.Duration;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.proto.changes.ChangeBatch;
@@ -13,6 +12,7 @@ import io.flotilla.proto.nodes.RecordedShard;
 import io.flotilla.proto.nodes.ShardPosition;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;

@@ -309,6 +309,7 @@ final class CommandExecutor {
       long maxReplyBytes,
       boolean transaction,
       long randomSeed) {
+    changes.endItem(); // Keys can expire between items, and undoing this one does not revive them.
     reset(itemCaller, itemScope, repliesNeeded || keepsReply, randomSeed);
     context.meter().beginItem(entryUsage.itemLimits(), buildsReply);
     if (state.featureLevel >= FeatureLevel.REPLY_COPIES) {

@@ -69,7 +69,7 @@ public final class ChangeRecorder implements WriteListener {
 
   // ---------------------------------------------------------------- for the replica
 
-  /** Records the next entry, in at most about this much memory. */
+  /** Records the next entry, in at most about this much memory beyond the arrays that it shares. */
   public void start(long maxBytes) {
     recording = true;
     loss = null;
@@ -141,6 +141,7 @@ public final class ChangeRecorder implements WriteListener {
         pending.require(Requirement.REDIS_8_STREAMS);
         pending.addCommand(database, argv);
       }
+      case SKETCH -> keys.getFirst().sketch(argv);
       case TTL -> keys.getFirst().ttl();
       case FIELDS -> keys.getFirst().fields(fields);
       case POP -> keys.getFirst().pop(command.fullName(), argv);

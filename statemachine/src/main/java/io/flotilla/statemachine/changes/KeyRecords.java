@@ -3,6 +3,7 @@ package io.flotilla.statemachine.changes;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ModuleValue;
+import io.flotilla.statemachine.datatypes.RedisModule;
 import io.flotilla.statemachine.datatypes.StreamGroup;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -21,6 +22,9 @@ import java.util.TreeMap;
 
 /** Derives the records for one key from its state after a command. */
 final class KeyRecords {
+
+  /** Above the size of a Top-K or t-digest with default options. */
+  private static final int MAX_SKETCH_BYTES = 16 << 10;
 
   private final PendingRecords output;
   private final Keyspace keyspace;
@@ -49,7 +53,9 @@ final class KeyRecords {
       output.add(database, "DEL", key);
       return;
     }
-    output.requireRoom(stored.value().footprint());
+    if (!(stored.value() instanceof StringValue)) {
+      output.requireRoom(stored.value().footprint());
+    }
     boolean expires = stored.expiresAtMillis() != Expirable.NEVER;
     switch (stored.value()) {
       case StringValue string when expires ->
@@ -83,7 +89,19 @@ final class KeyRecords {
             /* packsIntegers= */ true,
             ListpackDialect.UNPADDED_STREAMS,
             chunkBytes -> output.requireRoom(2 * (payloadBytes[0] += chunkBytes)));
+    output.charge(payload.length);
     output.add(database, "RESTORE", key, expiresAtMillis, payload, "REPLACE", "ABSTTL");
+  }
+
+  /** See {@link Propagation#SKETCH}. */
+  void sketch(byte[][] argv) {
+    StoredKey stored = keyspace.stored(key);
+    if (stored != null && stored.value().footprint() > MAX_SKETCH_BYTES) {
+      output.require(RedisModule.BLOOM.redisName());
+      output.addCommand(database, argv);
+    } else {
+      state();
+    }
   }
 
   /** See {@link Propagation#TTL}. */
@@ -109,15 +127,13 @@ final class KeyRecords {
     List<byte[]> pairs = new ArrayList<>();
     List<byte[]> deleted = new ArrayList<>();
     SortedMap<Long, List<byte[]>> byExpiration = new TreeMap<>();
-    long valueBytes = 0;
     for (byte[] field : fields) {
       byte[] value = hash.get(field);
       if (value == null) {
         deleted.add(field);
         continue;
       }
-      valueBytes += value.length;
-      output.requireRoom(valueBytes);
+      output.charge(value.length);
       pairs.add(field);
       pairs.add(value);
       if (hash.expiresAtMillis(field) != Expirable.NEVER) {

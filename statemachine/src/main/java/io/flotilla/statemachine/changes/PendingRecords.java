@@ -45,6 +45,12 @@ final class PendingRecords {
     }
   }
 
+  /** The same for bytes that the entry keeps. */
+  void charge(long bytes) {
+    requireRoom(bytes);
+    bytesLeft -= bytes;
+  }
+
   void add(int database, Object... arguments) {
     addCommand(database, RespCommands.argv(arguments));
   }
@@ -52,10 +58,9 @@ final class PendingRecords {
   void addCommand(int database, byte[][] argv) {
     long bytes = 0;
     for (byte[] argument : argv) {
-      bytes += ARGUMENT_BYTES + argument.length;
+      bytes += ARGUMENT_BYTES + (argument.length < RespCommands.SHARED_BYTES ? argument.length : 0);
     }
-    requireRoom(bytes);
-    bytesLeft -= bytes;
+    charge(bytes);
     calls.add(new Call(database, argv));
   }
 

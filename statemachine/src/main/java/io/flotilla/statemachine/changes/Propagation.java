@@ -15,6 +15,13 @@ enum Propagation {
   /** The same for a command that only Redis 8.8 has. */
   REDIS_8_STREAM_COMMAND,
 
+  /**
+   * The new value of a Top-K or t-digest, which has random state or depends on the order of
+   * floating-point operations. For a large one, each write would cost its size, so the replica gets
+   * the command, as it would from Redis, and its estimates can differ.
+   */
+  SKETCH,
+
   /** The absolute TTL of its key. */
   TTL,
 
@@ -51,10 +58,10 @@ enum Propagation {
       case "xgroup|create" -> NEW_GROUP;
       case "xadd", "xtrim", "xdelex", "xackdel", "xidmprecord" -> STREAM;
       case "xreadgroup", "xclaim", "xautoclaim", "xgroup|setid" -> STREAM;
-      // Top-K has random state, and a t-digest depends on the order of floating-point operations.
       default ->
           switch (command.group()) {
             case "json", "bf", "cf", "cms" -> COMMAND;
+            case "topk", "tdigest" -> SKETCH;
             default -> STATE;
           };
     };

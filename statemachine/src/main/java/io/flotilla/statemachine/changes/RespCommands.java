@@ -17,7 +17,7 @@ public final class RespCommands {
   static final ByteString FLUSHDB = of("FLUSHDB", "ASYNC");
 
   /** An argument of this length is shared instead of copied. */
-  private static final int SHARED_BYTES = 16 << 10;
+  static final int SHARED_BYTES = 16 << 10;
 
   private static final int INITIAL_BYTES = 256;
 

@@ -38,6 +38,8 @@ final class StreamRecords implements StreamListener {
   private final List<StreamId> deleted = new ArrayList<>();
   private final SortedMap<byte[], GroupChanges> groups = new TreeMap<>(Arrays::compareUnsigned);
   private @Nullable StreamId lastTrimmedAfterGap;
+  private List<Object> identity = List.of();
+  private @Nullable StreamId identifiedId;
 
   StreamRecords(PendingRecords output, int database, byte[] key, StreamValue stream) {
     this.output = output;
@@ -55,6 +57,12 @@ final class StreamRecords implements StreamListener {
   public void added(StreamId id, byte[][] fieldsAndValues) {
     added.add(id);
     added.addAll(Arrays.asList(fieldsAndValues));
+  }
+
+  @Override
+  public void identified(byte[] producer, byte[] iid, StreamId id) {
+    identity = List.of(producer, iid, id);
+    identifiedId = id;
   }
 
   @Override
@@ -102,6 +110,10 @@ final class StreamRecords implements StreamListener {
       output.add(database, "XTRIM", key, "MAXLEN", stream.size());
     } else {
       output.addVariadic(database, added, "XADD", key, "MAXLEN", stream.size());
+    }
+    if (identifiedId != null && stream.contains(identifiedId)) {
+      output.require(Requirement.REDIS_8_STREAMS);
+      output.addVariadic(database, identity, "XIDMPRECORD", key);
     }
     groups.values().forEach(this::write);
   }

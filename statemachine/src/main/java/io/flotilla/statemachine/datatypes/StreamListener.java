@@ -6,6 +6,9 @@ public interface StreamListener {
   /** Called when an entry is appended. */
   void added(StreamId id, byte[][] fieldsAndValues);
 
+  /** Called when the stream remembers an entry under a producer's idempotent ID. */
+  void identified(byte[] producer, byte[] iid, StreamId id);
+
   /** Called when an entry is deleted by its ID. */
   void deleted(StreamId id);
 

@@ -29,7 +29,16 @@ public final class RdbFileWriter {
 
   /** Writes the file header. */
   public void begin(int version) {
-    byte[] magic = Ascii.bytes(String.format(java.util.Locale.ROOT, "REDIS%04d", version));
+    begin(String.format(java.util.Locale.ROOT, "REDIS%04d", version));
+  }
+
+  /** Writes the file header of Valkey 9. */
+  public void beginForValkey() {
+    begin("VALKEY0" + RdbType.FIRST_VALKEY_VERSION);
+  }
+
+  private void begin(String header) {
+    byte[] magic = Ascii.bytes(header);
     sink.raw(magic, 0, magic.length);
     send();
   }

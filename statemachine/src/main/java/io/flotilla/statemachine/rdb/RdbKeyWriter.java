@@ -27,6 +27,11 @@ public final class RdbKeyWriter {
     writer.keepsStreamBlocks = true;
   }
 
+  /** Sets whether hashes with TTLs have Valkey's form, which needs its file header. */
+  public void forValkey(boolean on) {
+    writer.forValkey = on;
+  }
+
   /** Sets the database of the following keys, which is 0 at first. */
   public void select(int database) {
     if (database != selected) {

@@ -57,6 +57,9 @@ final class RdbWriter {
   /** See {@link StreamNodeWriter}. */
   boolean keepsStreamBlocks;
 
+  /** See {@link RdbKeyWriter#forValkey}. */
+  boolean forValkey;
+
   RdbWriter(ByteSink sink) {
     this(sink, null);
   }
@@ -117,6 +120,9 @@ final class RdbWriter {
 
   private int typeInDialect(Value value) {
     int type = type(value);
+    if (forValkey && type == RdbType.HASH_TTLS) {
+      return RdbType.VALKEY_HASH_TTLS;
+    }
     if (dialect != ListpackDialect.PADDED
         && (type == RdbType.HASH_LISTPACK || type == RdbType.SORTED_SET_LISTPACK)
         && ListpackDialect.hasAmbiguousElement(value)) {
@@ -163,6 +169,15 @@ final class RdbWriter {
       }
       case StreamValue stream -> stream(stream);
       case ModuleValue module -> ModuleFieldWriter.write(module, this);
+      case HashValue hash when type == RdbType.VALKEY_HASH_TTLS -> {
+        length(hash.size());
+        hash.forEach((field, content) -> {
+          string(field);
+          string(content);
+          littleEndian(hash.expiresAtMillis(field), Long.BYTES); // -1 for none
+          spill();
+        });
+      }
       case HashValue hash when hash.expiringFields() > 0 -> {
         long first = hash.firstExpiresAtMillis();
         littleEndian(first, Long.BYTES);

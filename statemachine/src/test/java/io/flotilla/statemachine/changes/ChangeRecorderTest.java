@@ -73,6 +73,8 @@ final class ChangeRecorderTest {
           ZADD z 0 a 0 b 0 c   | ZREMRANGEBYLEX z [b +      | ZREMRANGEBYRANK z 1 2
           BLPOP q 0            | RPUSH q x                  | RPUSH q x; LPOP q
           DBSIZE               | XADD x * f v               | XADD x 1800000000000-0 f v
+          XADD x 1 f v         | XADD x IDMP p i * f v      | MULTI; XADD x 1800000000000-0 f v; XIDMPRECORD x p i 1800000000000-0; EXEC
+          TOPK.RESERVE t 9 9000 7 0.9 | TOPK.ADD t a        | TOPK.ADD t a
           XADD x 1 f v         | XADD x MINID 2 2 f v       | XADD x MAXLEN 1 2-0 f v
           HSET h f v           | HEXPIRE h 1 FIELDS 1 f     | MULTI; HSET h f v; HPEXPIREAT h 1800000001000 FIELDS 1 f; EXEC
           DBSIZE               | EVAL "redis.call('incr','a') redis.call('incr','a')" 1 a | MULTI; incr a; incr a; EXEC
@@ -112,7 +114,10 @@ final class ChangeRecorderTest {
     "SADD k, RENAME k other"
   })
   void smallWriteToLargeValueHasSmallRecord(String prefix, String write) {
-    run(IntStream.range(0, 20_000).mapToObj(i -> " " + i).collect(Collectors.joining("", prefix, "")));
+    run(
+        IntStream.range(0, 20_000)
+            .mapToObj(i -> " " + i)
+            .collect(Collectors.joining("", prefix, "")));
 
     assertThat(record(() -> run(write)).getSerializedSize()).isBetween(20, 100);
   }
@@ -130,7 +135,8 @@ final class ChangeRecorderTest {
   void lackOfMemoryLosesTheRecordsButNotTheWrite() {
     String value = "v".repeat(2000);
 
-    assertThat(record(1000, () -> run("SET k " + value))).isInstanceOf(ChangeRecorder.Result.Lost.class);
+    assertThat(record(1000, () -> run("SET k " + value)))
+        .isInstanceOf(ChangeRecorder.Result.Lost.class);
     assertThat(run("STRLEN k")).isEqualTo(Reply.integer(2000));
     assertThat(text(record(() -> run("DEL k")))).isEqualTo("DEL k");
   }

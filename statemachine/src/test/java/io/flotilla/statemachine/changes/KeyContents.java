@@ -50,14 +50,13 @@ public final class KeyContents {
   private Map<String, String> hash(String key) {
     Map<String, String> fields = new TreeMap<>();
     pairs(call("HGETALL", key))
-        .forEach(
-            (field, value) ->
-                fields.put(
-                    field,
-                    text(value)
-                        + (hasFieldTtls
-                            ? texts(call("HPEXPIRETIME", key, "FIELDS", "1", field))
-                            : "")));
+        .forEach((field, value) ->
+            fields.put(
+                field,
+                text(value)
+                    + (hasFieldTtls
+                        ? texts(call("HPEXPIRETIME", key, "FIELDS", "1", field))
+                        : "")));
     return fields;
   }
 

@@ -31,11 +31,11 @@ import java.util.Random;
 import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Runs concurrent transactions of all types on three shards, with expirations, evictions, flushes,
@@ -73,7 +73,9 @@ final class ChangeStreamSimulationTest {
       this.dropped = dropped;
       cluster.smallMemoryBytes = 16 << 20;
       for (SimulatedShard shard : cluster.members) {
-        shard.apply(new LogEntry.Settle(0, 1, Map.of("maxmemory", "1", "maxmemory-policy", "volatile-lru")));
+        shard.apply(
+            new LogEntry.Settle(
+                0, 1, Map.of("maxmemory", "1", "maxmemory-policy", "volatile-lru")));
         unread.put(shard.id.hex(), new ArrayDeque<>());
         merger.addShard(shard.id.hex(), -1);
         shard.onChanges = changes -> unreadOf(shard).add(withoutDropped(changes));
@@ -116,7 +118,8 @@ final class ChangeStreamSimulationTest {
         case 20 -> sweep(shard);
         case 21 ->
             shard.apply(
-                new LogEntry.Evict(shard.nowMillis, shard.leader.evictionCandidates(1, shard.nowMillis)));
+                new LogEntry.Evict(
+                    shard.nowMillis, shard.leader.evictionCandidates(1, shard.nowMillis)));
         case 22, 23, 24 -> moveSlot(shard);
         case 25 -> shard.failOver();
         case 26, 27, 28 -> read(shard, random.nextInt(20));
@@ -229,8 +232,8 @@ final class ChangeStreamSimulationTest {
     }
 
     /**
-     * A snapshot has the effects of the decided transactions, even where their COMMITs follow it. The
-     * old merger brings the replica to that state, and the new one reads those COMMITs again.
+     * A snapshot has the effects of the decided transactions, even where their COMMITs follow it.
+     * The old merger brings the replica to that state, and the new one reads those COMMITs again.
      */
     void restartAtSnapshot() {
       start(transfer());
@@ -245,11 +248,10 @@ final class ChangeStreamSimulationTest {
       unread.forEach((id, entries) -> again.put(id, List.copyOf(entries)));
       readAll();
       merger = next;
-      again.forEach(
-          (id, entries) ->
-              entries.stream()
-                  .filter(entry -> entry.getIndex() > next.receivedIndex(id))
-                  .forEach(unread.getOrDefault(id, new ArrayDeque<>())::add));
+      again.forEach((id, entries) ->
+          entries.stream()
+              .filter(entry -> entry.getIndex() > next.receivedIndex(id))
+              .forEach(unread.getOrDefault(id, new ArrayDeque<>())::add));
     }
 
     void compare() {
@@ -291,6 +293,33 @@ final class ChangeStreamSimulationTest {
   @Test
   void replicaSeesWholeTransactionsAndConverges() {
     simulate(TestScale.of(3), null);
+  }
+
+  /** The swap wakes a client, whose lookup deletes the key between two items. */
+  @Test
+  void undoneScriptKeepsAnEarlierExpiration() {
+    try (SimulatedCluster cluster = new SimulatedCluster()) {
+      SimulatedShard shard = cluster.shard(cluster.owner(Databases.anchorSlot(2)));
+      shard.run(4, new BatchItem.Single(Run.argv("SET k v PX 1")));
+      shard.run(2, new BatchItem.Single(Run.argv("BLPOP k 0")));
+      shard.nowMillis += 5;
+      List<String> records = new ArrayList<>();
+      shard.onChanges =
+          entry ->
+              entry
+                  .getChangesList()
+                  .forEach(each -> records.addAll(ModelReplica.lines(each.getCommands())));
+      String script = "EVAL \"redis.call('set','{b}','v') redis.call('get','{a}')\" 1 {b}";
+
+      Reply[] replies =
+          shard.batch(
+              List.of(
+                  shard.numbered(2, new BatchItem.Single(Run.argv("SWAPDB 2 4"))),
+                  shard.numbered(0, new BatchItem.Single(Run.argv(script)))));
+
+      assertThat(replies).containsExactly(Reply.OK, Reply.NoReply.NEEDS_COORDINATOR);
+      assertThat(records).containsExactly("SWAPDB 2 4", "SELECT 2", "DEL k", "SELECT 0");
+    }
   }
 
   @ParameterizedTest

@@ -1,11 +1,9 @@
 package io.flotilla.statemachine.coordinator;
 
-import io.flotilla.statemachine.changes.ChangeRecorder;
-import io.flotilla.proto.changes.EntryChanges;
-import org.jspecify.annotations.Nullable;
 import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.proto.changes.EntryChanges;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.StateMachineObserver;
@@ -14,6 +12,7 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.changes.ChangeRecorder;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
@@ -41,6 +40,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** A shard of two replicas whose log commits at once. The follower applies what the log encodes. */
 public final class SimulatedShard {
@@ -63,7 +63,9 @@ public final class SimulatedShard {
   EntryBudget budget = EntryBudget.UNLIMITED;
   Consumer<SimulatedArchive.Logged> onLogged = entry -> {};
 
-  /** Receives the follower's change records. The leader derives none, so digests show any effect. */
+  /**
+   * Receives the follower's change records. The leader derives none, so digests show any effect.
+   */
   @Nullable Consumer<EntryChanges> onChanges;
 
   /** Whether the leader marks steps as over its memory limit. */

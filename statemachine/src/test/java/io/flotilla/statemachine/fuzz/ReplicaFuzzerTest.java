@@ -48,7 +48,8 @@ final class ReplicaFuzzerTest {
   private static final int STEPS_PER_COMPARISON = 100;
   private static final Duration CLOCK_OFFSET = Duration.ofMinutes(1);
 
-  private static final Pattern NEEDS_FIELD_TTLS = Pattern.compile("(?i)^H(P?EXPIRE(AT)?|[GS]ETEX) ");
+  private static final Pattern NEEDS_FIELD_TTLS =
+      Pattern.compile("(?i)^H(P?EXPIRE(AT)?|[GS]ETEX) ");
   private static final Pattern NEEDS_REDIS_8_STREAMS =
       Pattern.compile("(?i)^(XNACK|XCFGSET|XIDMPRECORD) |^X(ADD|TRIM) .*(ACKED|IDMP)");
 
@@ -83,9 +84,22 @@ final class ReplicaFuzzerTest {
   @ParameterizedTest
   @ValueSource(
       strings = {
-        "strings SET", "strings INCRBY", "keys DEL", "keys PEXPIREAT", "keys PERSIST", "hashes HSET",
-        "hashes HDEL", "lists RPOP", "sets SREM", "sortedsets RESTORE", "sortedsets ZREMRANGEBYRANK",
-        "streams XADD", "streams XTRIM", "streams XCLAIM", "streams XACK", "streams XGROUP"
+        "strings SET",
+        "strings INCRBY",
+        "keys DEL",
+        "keys PEXPIREAT",
+        "keys PERSIST",
+        "hashes HSET",
+        "hashes HDEL",
+        "lists RPOP",
+        "sets SREM",
+        "sortedsets RESTORE",
+        "sortedsets ZREMRANGEBYRANK",
+        "streams XADD",
+        "streams XTRIM",
+        "streams XCLAIM",
+        "streams XACK",
+        "streams XGROUP"
       })
   void missingKindOfRecordIsDetected(String fault) {
     String[] groupAndName = fault.split(" ", 2);
@@ -97,7 +111,9 @@ final class ReplicaFuzzerTest {
   private void fuzz(int cases, List<String> groups, String droppedCommand) throws IOException {
     Generator generator =
         new Generator(
-            Grammar.read(ServerVersion.TARGET), groups, new CommandFilter(TABLE, ServerVersion.TARGET));
+            Grammar.read(ServerVersion.TARGET),
+            groups,
+            new CommandFilter(TABLE, ServerVersion.TARGET));
     for (int i = 0; i < cases; i++) {
       new CaseRun(generator.of(TestSeed.get() * 1_000_000 + i), droppedCommand).run();
     }
@@ -155,7 +171,8 @@ final class ReplicaFuzzerTest {
     }
 
     private void execute(Step step) {
-      List<FuzzCommand> lines = step.lines().stream().filter(ReplicaFuzzerTest.this::canHold).toList();
+      List<FuzzCommand> lines =
+          step.lines().stream().filter(ReplicaFuzzerTest.this::canHold).toList();
       switch (step.kind()) {
         case TRANSACTION -> master.transaction(lines.stream().map(FuzzCommand::argv).toList());
         case RESTORE_ORACLE_DUMP, RESTORE_OWN_DUMP -> {
@@ -194,10 +211,9 @@ final class ReplicaFuzzerTest {
       unexpected.entrySet().removeAll(expected.entrySet());
       expected.entrySet().removeAll(actual.entrySet());
       assertThat(unexpected)
-          .as(
-              () ->
-                  "the replica's keys with seed %s at step %s, after %s"
-                      .formatted(generated.seed(), stepIndex, ModelReplica.lines(sent)))
+          .as(() ->
+              "the replica's keys with seed %s at step %s, after %s"
+                  .formatted(generated.seed(), stepIndex, ModelReplica.lines(sent)))
           .isEqualTo(expected);
     }
   }

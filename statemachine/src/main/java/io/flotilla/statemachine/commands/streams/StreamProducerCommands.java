@@ -15,6 +15,7 @@ import io.flotilla.statemachine.command.WriteContext;
 import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.StreamId;
+import io.flotilla.statemachine.datatypes.StreamListener;
 import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.reply.Reply;
@@ -87,6 +88,10 @@ final class StreamProducerCommands {
     producers.add(
         producer, iid, id, FeatureLevel.payloadFormats(context.featureLevel()).producerOrder());
     stream.setProducers(producers);
+    StreamListener listener = stream.listener();
+    if (listener != null) {
+      listener.identified(producer, iid, id);
+    }
   }
 
   /** Removes some of the stream's expired messages. */
