@@ -32,6 +32,7 @@ import picocli.CommandLine.Mixin;
       RestoreBenchmark.class,
       ArchiveBenchmark.class,
       FollowBenchmark.class,
+      ReplicaBenchmark.class,
       ValuesBenchmark.class,
       PlainBenchmark.class,
       TransactionsBenchmark.class,
