@@ -143,6 +143,19 @@ final class LeaveTest extends FollowFixture {
   }
 
   @Test
+  void fieldTtlsNeedATargetThatHasThem() throws IOException {
+    Source redis = source();
+    inFlotilla("HSETEX hash EX 9999 FIELDS 1 field value");
+
+    if (redis.supports("HTTL")) {
+      leave(redis.url()).awaitExit(0);
+      assertThat(redis.call("HTTL hash FIELDS 1 field")).startsWith("[9");
+    } else {
+      assertThat(leave(redis.url()).awaitExit(1)).contains("hash-field-ttl");
+    }
+  }
+
+  @Test
   void differentKeysPreventThePromotion() throws IOException {
     inFlotilla("MSET changed v missing v equal v");
     Source redis =

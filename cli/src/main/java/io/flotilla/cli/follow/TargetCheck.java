@@ -140,11 +140,12 @@ final class TargetCheck {
       String lack =
           switch (name) {
             case "hash-field-ttl" ->
-                server.isRedisAfter(7, 3)
+                server.isAfter("redis_version", 7, 3)
+                        || server.isAfter("valkey_version", 8, Long.MAX_VALUE)
                     ? ""
-                    : "hash fields with TTLs, which need Redis 7.4 or later";
+                    : "hash fields with TTLs, which need Redis 7.4 or Valkey 9";
             case "redis-8.8-streams" ->
-                server.isRedisAfter(8, 7) ? "" : "streams that need Redis 8.8 or later";
+                server.isAfter("redis_version", 8, 7) ? "" : "streams that need Redis 8.8 or later";
             default -> modules.contains(name) ? "" : "values that need the module " + name;
           };
       if (!lack.isEmpty()) {

@@ -40,7 +40,7 @@ public final class MigrationText {
               + leave
               + " --undo`, or `flotilla follow "
               + url
-              + " --cut-over --replace-migration "
+              + " --cut-over --keep-databases --replace-migration "
               + TerminalText.line(migration.getId())
               + "`.\n";
       case "resumed" -> id + " to " + url + ": undone at " + ended + ". Flotilla accepts writes.\n";

@@ -119,12 +119,8 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
     return isAfter("redis_version", 8, 8) || isAfter("valkey_version", 9, 1);
   }
 
-  /** Whether this is Redis of a version after the given one. */
-  public boolean isRedisAfter(long major, long minor) {
-    return isAfter("redis_version", major, minor);
-  }
-
-  private boolean isAfter(String field, long major, long minor) {
+  /** Whether the version in a field is after the given one. */
+  public boolean isAfter(String field, long major, long minor) {
     long[] version =
         Arrays.stream(text(field).split("\\.", -1))
             .limit(2)

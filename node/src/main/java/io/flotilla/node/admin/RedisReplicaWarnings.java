@@ -53,7 +53,7 @@ final class RedisReplicaWarnings {
 
   private static String describe(String requirement) {
     return switch (requirement) {
-      case "hash-field-ttl" -> "Redis 7.4 for hash field TTLs";
+      case "hash-field-ttl" -> "Redis 7.4 or Valkey 9 for hash field TTLs";
       case "redis-8.8-streams" -> "Redis 8.8 for streams";
       default -> "the module " + requirement;
     };

@@ -45,6 +45,6 @@ final class RedisReplicaWarningsTest {
     assertThat(warnings(REDIS_REPLICA_STATE_ONLINE, 0, "hash-field-ttl", "ReJSON"))
         .singleElement()
         .asString()
-        .contains("Redis 7.4 for hash field TTLs and the module ReJSON");
+        .contains("Redis 7.4 or Valkey 9 for hash field TTLs and the module ReJSON");
   }
 }
