@@ -152,6 +152,11 @@ final class LoadClients implements Closeable {
   private void run(DrainingClient client, Pace pace, Supplier<List<List<String>>> repeated)
       throws IOException {
     List<List<String>> requests = repeated.get();
+    if (!requests.isEmpty() && requests.getFirst().getFirst().equals("PSYNC")) {
+      client.write(requests); // Any further request would close the link.
+      boolean unused = isRunningAfter(Long.MAX_VALUE);
+      return;
+    }
     if (pace == Pace.PIPELINED || (requests.isEmpty() && pace == Pace.PROMPT)) {
       Thread.startVirtualThread(() -> readAll(client));
     }

@@ -56,6 +56,8 @@ enum Workload {
       "CONFIG SET commandlog-request-larger-than 1 commandlog-large-request-max-len 1000000"
           + " slowlog-entry-max-string-len 65536",
       "ECHO $value"),
+  /** Redis replicas that never read, whatever the pace. */
+  REPLICA(Sizes.ANY, "", "", "PSYNC ? -1", "SETRANGE $key 0 $value"),
   IDLE(Sizes.SMALL, "", ""),
   SERVED(Sizes.ANY, "", "", "XREAD BLOCK 0 STREAMS $key $", "XADD $key MAXLEN 1 * f $value"),
   SEARCH(

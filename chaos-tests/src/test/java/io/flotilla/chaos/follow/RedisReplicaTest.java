@@ -127,6 +127,7 @@ final class RedisReplicaTest extends FollowFixture {
     assertThat(replicationId(replica)).isEqualTo(id);
     assertThat(inFlotilla("INFO replication"))
         .contains("connected_slaves:0", "port=" + replica.port + ",state=online");
+    assertThat(inFlotilla("CLIENT LIST TYPE replica")).contains("flags=S");
   }
 
   @Test

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.session.ClientType;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
@@ -161,6 +162,7 @@ public final class ClientList {
             .set("watch", client.watchedKeys());
     flag(line, client.isPaused(), 'b');
     flag(line, client.isMonitoring(), 'O');
+    flag(line, client.type() == ClientType.REPLICA, 'S');
     flag(line, client.queuedCommands() >= 0, 'x');
     flag(line, client.isReadOnly(), 'r');
     flag(line, client.isNoEvict(), 'e');

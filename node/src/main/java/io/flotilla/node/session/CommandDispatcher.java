@@ -287,6 +287,7 @@ final class CommandDispatcher {
   private boolean isPaused(ClientRequest request) {
     Pause pause = context.clients().pause();
     return pause.untilMillis() > 0
+        && session.client().type() != ClientType.REPLICA
         && pause.untilMillis() > context.wallMillis()
         && (pause.all() ? !isNeededToUnpause(request) : isPausedAsWrite(request));
   }

@@ -19,7 +19,8 @@ public final class Coverage {
           "save",
           "bgsave",
           "bgrewriteaof",
-          "sync");
+          "sync",
+          "psync");
 
   /**
    * Commands that always return an error at the cluster port of a healthy cluster with default
