@@ -1,11 +1,11 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.session.ClientType;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientState;
+import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;

@@ -806,7 +806,7 @@ class NodeCommandsTest {
     use(new TestNode(1, 1, SessionSettings.DEFAULTS.withDebugCommand(DebugAccess.YES)));
     for (BoundCommand entry : node.context.registry().entries()) {
       String name = entry.command().fullName().replace('|', ' ');
-      if (name.equals("sync")) {
+      if (name.equals("sync") || name.equals("psync")) {
         continue; // its reply is not RESP
       }
       int nameTokens = name.split(" ", -1).length;
