@@ -134,8 +134,9 @@ public final class ChangeLogs {
     lock.lock();
     try {
       Log log = logs.get(after.getGroupId());
-      if (log != null && !log.closed && log.appliedIndex <= after.getIndex()) {
-        var unused = log.applied.awaitNanos(maxWait.toNanos());
+      long leftNanos = maxWait.toNanos();
+      while (log != null && !log.closed && log.appliedIndex <= after.getIndex() && leftNanos > 0) {
+        leftNanos = log.applied.awaitNanos(leftNanos);
       }
       if (log == null || (log.closed && log.appliedIndex <= after.getIndex())) {
         throw new IOException("this node has no replica of group " + after.getGroupId());

@@ -69,7 +69,7 @@ public final class ChangeRecorder implements WriteListener {
 
   // ---------------------------------------------------------------- for the replica
 
-  /** Records the next entry, in at most about this much memory beyond the arrays that it shares. */
+  /** Records the next entry, in at most about this much memory beyond its longest string. */
   public void start(long maxBytes) {
     recording = true;
     loss = null;

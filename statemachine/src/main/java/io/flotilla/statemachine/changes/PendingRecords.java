@@ -33,8 +33,12 @@ final class PendingRecords {
   private List<Call> calls = new ArrayList<>();
   private long bytesLeft;
 
+  /** The entry's longest argument is not charged: the command or the keyspace has it anyway. */
+  private int freeArgumentBytes;
+
   void beginEntry(long maxBytes) {
     bytesLeft = maxBytes;
+    freeArgumentBytes = RespCommands.SHARED_BYTES;
     requirements.clear();
   }
 
@@ -58,7 +62,8 @@ final class PendingRecords {
   void addCommand(int database, byte[][] argv) {
     long bytes = 0;
     for (byte[] argument : argv) {
-      bytes += ARGUMENT_BYTES + (argument.length < RespCommands.SHARED_BYTES ? argument.length : 0);
+      bytes += ARGUMENT_BYTES + Math.min(argument.length, freeArgumentBytes);
+      freeArgumentBytes = Math.max(freeArgumentBytes, argument.length);
     }
     charge(bytes);
     calls.add(new Call(database, argv));

@@ -132,6 +132,18 @@ final class ChangeRecorderTest {
   }
 
   @Test
+  void resultsThatOnlyTheRecordsKeepAreLimited() {
+    run("SETRANGE source 1000000 x");
+    String script =
+        "EVAL \"for i = 1, ARGV[1] do redis.call('BITOP', 'NOT', 'result', 'source') end\" 0 ";
+
+    assertThat(record(100_000, () -> run(script + 1)))
+        .isInstanceOf(ChangeRecorder.Result.Recorded.class);
+    assertThat(record(5_000_000, () -> run(script + 9)))
+        .isInstanceOf(ChangeRecorder.Result.Lost.class);
+  }
+
+  @Test
   void lackOfMemoryLosesTheRecordsButNotTheWrite() {
     String value = "v".repeat(2000);
 
