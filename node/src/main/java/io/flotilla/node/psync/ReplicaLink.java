@@ -152,8 +152,9 @@ public final class ReplicaLink implements AutoCloseable {
    * @throws IOException if the stream has ended, or this link has been closed or replaced
    */
   public byte[] read() throws IOException, InterruptedException {
-    byte[] bytes = stream.read(this, offset, KEEP_ALIVE_INTERVAL);
-    offset += bytes.length;
+    long from = offset;
+    byte[] bytes = stream.read(this, from, KEEP_ALIVE_INTERVAL);
+    offset = from + bytes.length;
     return bytes;
   }
 
