@@ -122,6 +122,7 @@ final class CaseRunner {
           run(testCase, mode, name);
         }
       }
+      System.out.printf("Passed after %d s: %s%n", since(start).toSeconds(), testCase);
     }
     System.out.printf(
         "%d commands, %d of %d cases, %d trials in %d s%n",
@@ -179,7 +180,7 @@ final class CaseRunner {
       }
       case MULTI -> {
         all.add(List.of("MULTI"));
-        all.addAll(requests);
+        all.addAll(SearchCases.transaction(testCase));
         all.add(List.of("EXEC"));
       }
       case ALONE, SCRIPT, BLOCKED -> all.addAll(requests);

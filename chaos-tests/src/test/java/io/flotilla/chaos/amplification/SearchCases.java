@@ -5,6 +5,7 @@ import static java.util.stream.Collectors.joining;
 
 import io.flotilla.chaos.amplification.KnownAmplifiers.Recipe;
 import io.flotilla.testing.amplification.Case;
+import io.flotilla.testing.amplification.Mode;
 import io.flotilla.testing.amplification.Scale;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -30,6 +31,11 @@ final class SearchCases {
   private static final int MAX_INDEXES = 128;
   private static final int MAX_CURSORS = 128;
 
+  /** This many slow queries of a transaction keep the default timeout. */
+  private static final int FULL_SEARCHES = 2;
+
+  private static final List<String> SHORT_TIMEOUT = List.of("TIMEOUT", "100");
+
   private static final String SCHEMA =
       "PREFIX 1 {a}doc SCHEMA t TEXT SORTABLE g TAG n NUMERIC p GEO"
           + " v VECTOR HNSW 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2";
@@ -54,8 +60,8 @@ final class SearchCases {
       FT.DROPINDEX i DD
       """;
 
-  /** These run on many tiny documents. */
-  private static final String OTHERS =
+  /** These run on many tiny documents. Each can take seconds, up to its timeout. */
+  private static final String SLOW_QUERIES =
       """
       FT.SEARCH i =prefixes NOCONTENT
       FT.SEARCH i =infixes NOCONTENT
@@ -65,6 +71,11 @@ final class SearchCases {
       FT.SEARCH i =circles NOCONTENT
       FT.SEARCH i =phrases NOCONTENT
       FT.SEARCH i =intersection SLOP 0 NOCONTENT
+      """;
+
+  /** These also run on many tiny documents. */
+  private static final String OTHERS =
+      """
       FT.SEARCH i =nested NOCONTENT
       FT.SEARCH i =neighbors PARAMS 2 q 000@000@ LIMIT 0 10000 DIALECT 2
       FT.CREATE other =fields
@@ -108,7 +119,8 @@ final class SearchCases {
   }
 
   List<Case> cases() {
-    return Stream.concat(cases(QUERIES + OTHERS, "tiny", tiny), cases(QUERIES, "huge", huge))
+    return Stream.concat(
+            cases(QUERIES + SLOW_QUERIES + OTHERS, "tiny", tiny), cases(QUERIES, "huge", huge))
         .toList();
   }
 
@@ -123,6 +135,20 @@ final class SearchCases {
                 arguments(form),
                 List.of(),
                 scale));
+  }
+
+  /**
+   * Returns the commands that a case queues in MULTI. EXEC replies after its last search, and each
+   * search has its own timeout, so those of a slow query must add up to less than the client waits.
+   */
+  static List<List<String>> transaction(Case testCase) {
+    List<List<String>> requests = new ArrayList<>(testCase.requests(Mode.MULTI));
+    if (SLOW_QUERIES.lines().anyMatch(testCase.name()::startsWith)) {
+      requests
+          .subList(FULL_SEARCHES, requests.size())
+          .replaceAll(search -> Stream.concat(search.stream(), SHORT_TIMEOUT.stream()).toList());
+    }
+    return requests;
   }
 
   /** Requests that make a node hold many results, or index a document many times. */
