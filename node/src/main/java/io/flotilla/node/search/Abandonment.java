@@ -16,9 +16,12 @@ final class Abandonment implements SessionFeature, BooleanSupplier {
   /** Input that ends this long after a search began means that the client has timed out. */
   static final Duration MIN_WAIT = Duration.ofMillis(200);
 
+  private static final long NO_TRANSACTION = -1;
+
   private final LongSupplier nanoTime;
   private final BooleanSupplier isDraining;
   private long startNanos;
+  private long transaction = NO_TRANSACTION;
   private volatile boolean isAbandoned;
 
   Abandonment(LongSupplier nanoTime, BooleanSupplier isDraining) {
@@ -26,10 +29,25 @@ final class Abandonment implements SessionFeature, BooleanSupplier {
     this.nanoTime = nanoTime;
   }
 
-  /** Records the start of the connection's next search. A transaction continues after a close. */
+  /** Records the start of the connection's next search. */
   Abandonment begin(boolean isClosed) {
     startNanos = nanoTime.getAsLong();
+    transaction = NO_TRANSACTION;
     isAbandoned = isClosed;
+    return this;
+  }
+
+  /**
+   * Like {@link #begin}, in EXEC. The client waits for one reply to all searches of a transaction,
+   * so they count as one. A transaction continues after a close.
+   *
+   * @param requests the connection's requests so far; none is added while EXEC runs a search
+   */
+  Abandonment beginInTransaction(long requests, boolean isClosed) {
+    if (requests != transaction) {
+      begin(isClosed);
+      transaction = requests;
+    }
     return this;
   }
 

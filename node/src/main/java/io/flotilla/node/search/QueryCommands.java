@@ -117,6 +117,10 @@ final class QueryCommands {
     /** The transaction's writes have been committed by now, including those that follow. */
     @Override
     public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
+      Abandonment abandonment =
+          session.feature(
+              Abandonment.class,
+              unused -> new Abandonment(session.context()::nanoTime, session::isDraining));
       Call call =
           new Call(
               request.entry().command(),
@@ -124,11 +128,9 @@ final class QueryCommands {
               session.context().registry().authenticator().permissions(session),
               session.client().protocol() == Protocol.RESP3,
               session.client().libraryName(),
-              session
-                  .feature(
-                      Abandonment.class,
-                      unused -> new Abandonment(session.context()::nanoTime, session::isDraining))
-                  .begin(session.isClosed()));
+              session.isInTransaction()
+                  ? abandonment.beginInTransaction(session.requests(), session.isClosed())
+                  : abandonment.begin(session.isClosed()));
       long startNanos = session.context().nanoTime();
       new ClusterWideCommand(target(), argv -> work.apply(call))
           .start(

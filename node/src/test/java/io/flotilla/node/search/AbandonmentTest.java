@@ -27,7 +27,16 @@ final class AbandonmentTest {
 
   @Test
   void closedConnectionAbandonsTheLaterSearchesOfItsTransaction() {
-    assertThat(search.begin(/* isClosed= */ true).getAsBoolean()).isTrue();
+    assertThat(search.beginInTransaction(1, /* isClosed= */ true).getAsBoolean()).isTrue();
+  }
+
+  @Test
+  void inputThatEndsLaterAbandonsTheRestOfATransactionOfShortSearches() {
+    search.beginInTransaction(5, false);
+    nowNanos += Abandonment.MIN_WAIT.toNanos();
+    search.beginInTransaction(5, false).inputEnded();
+    assertThat(search.beginInTransaction(5, false).getAsBoolean()).isTrue();
+    assertThat(search.beginInTransaction(8, false).getAsBoolean()).isFalse();
   }
 
   @Test

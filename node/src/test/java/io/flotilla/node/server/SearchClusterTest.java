@@ -139,6 +139,26 @@ final class SearchClusterTest {
     await().until(this::searchBytes, bytes -> bytes.stream().allMatch(each -> each == 0));
   }
 
+  /** A client that closes its socket in the ordinary way only ends its input. */
+  @Test
+  @Order(1)
+  void endOfInputStopsAllSearchesOfATransaction() throws IOException {
+    try (RespConnection writer = connect("n1", "plain")) {
+      create(writer, "left", 600, "x".repeat(10_000));
+    }
+    String filter = " FILTER " + "strlen(upper(@body))+".repeat(50) + "1>0";
+    String query = "FT.AGGREGATE left * TIMEOUT 0 LOAD 1 @body" + filter.repeat(50) + "\r\n";
+    try (Socket client = new Socket(InetAddress.getLoopbackAddress(), nodes.port("n2", "plain"))) {
+      client.getOutputStream().write(Ascii.bytes("MULTI\r\n" + query.repeat(3) + "EXEC\r\n"));
+      await()
+          .during(Duration.ofMillis(500))
+          .until(this::searchBytes, bytes -> bytes.stream().filter(each -> each > 0).count() > 1);
+      client.shutdownOutput();
+      assertThat(Ascii.text(client.getInputStream().readAllBytes()))
+          .endsWith("*3\r\n" + "-Timeout limit was reached\r\n".repeat(3));
+    }
+  }
+
   /** It runs before the tests that leave cursors. */
   @Test
   @Order(2)
