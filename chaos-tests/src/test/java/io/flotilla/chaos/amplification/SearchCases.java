@@ -35,6 +35,10 @@ final class SearchCases {
   private static final int FULL_SEARCHES = 2;
 
   private static final List<String> SHORT_TIMEOUT = List.of("TIMEOUT", "100");
+  private static final int FIRST_OPTION = 3;
+
+  /** The names of other cases that take seconds. */
+  private static final String SLOW_AGGREGATION = ".* =(split|lists) .*on huge documents";
 
   private static final String SCHEMA =
       "PREFIX 1 {a}doc SCHEMA t TEXT SORTABLE g TAG n NUMERIC p GEO"
@@ -143,10 +147,13 @@ final class SearchCases {
    */
   static List<List<String>> transaction(Case testCase) {
     List<List<String>> requests = new ArrayList<>(testCase.requests(Mode.MULTI));
-    if (SLOW_QUERIES.lines().anyMatch(testCase.name()::startsWith)) {
-      requests
-          .subList(FULL_SEARCHES, requests.size())
-          .replaceAll(search -> Stream.concat(search.stream(), SHORT_TIMEOUT.stream()).toList());
+    String name = testCase.name();
+    if (SLOW_QUERIES.lines().anyMatch(name::startsWith) || name.matches(SLOW_AGGREGATION)) {
+      for (int i = FULL_SEARCHES; i < requests.size(); i++) {
+        List<String> search = new ArrayList<>(requests.get(i));
+        search.addAll(FIRST_OPTION, SHORT_TIMEOUT);
+        requests.set(i, search);
+      }
     }
     return requests;
   }
