@@ -19,7 +19,7 @@ final class BacklogTest {
   private final Reservation others = node.pool.open(MemoryUse.REPLICA_BACKLOGS);
 
   private static byte byteAt(long offset) {
-    return (byte) (offset * 0x9e3779b97f4a7c15L >>> 56);
+    return (byte) ((offset * 0x9e3779b97f4a7c15L) >>> 56);
   }
 
   private static ByteString bytes(long offset, int length) {
