@@ -157,17 +157,19 @@ final class LeaveTest extends FollowFixture {
 
   @Test
   void differentKeysPreventThePromotion() throws IOException {
+    inFlotilla("PFADD counted a b");
     inFlotilla("MSET changed v missing v equal v");
     Source redis =
         source("--replicaof", "127.0.0.1", "" + plainPort(), "--replica-read-only", "no");
     redis.await("GET equal", "v");
     redis.call("MSET changed other extra v");
     redis.call("DEL missing");
+    redis.call("PFCOUNT counted");
     redis.call("CONFIG SET replica-read-only yes");
 
     assertThat(leave(redis.url()).awaitExit(5))
         .contains("\"changed\"", "\"missing\"", "\"extra\"")
-        .doesNotContain("\"equal\"");
+        .doesNotContain("\"equal\"", "\"counted\"");
 
     assertWritable(redis, true);
   }

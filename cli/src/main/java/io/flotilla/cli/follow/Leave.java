@@ -36,6 +36,7 @@ import java.util.regex.Pattern;
  */
 public final class Leave implements AutoCloseable {
   private static final int FEATURE_LEVEL = 6;
+  private static final String REJECTED = "unexpected_error_replies";
   private static final String PROMOTER = "flotilla-leave";
   private static final Pattern PROMOTER_ID =
       Pattern.compile("(?m)^id=(\\d+) .* name=" + PROMOTER + " ");
@@ -52,6 +53,9 @@ public final class Leave implements AutoCloseable {
   private final FollowProgress progress;
   private final LeaveReport.Builder report;
   private boolean changed;
+
+  /** How many of its masters' commands the target had rejected before the comparison. */
+  private long rejectedBefore;
 
   public Leave(
       CliContext context,
@@ -93,7 +97,7 @@ public final class Leave implements AutoCloseable {
   /** Lets the cluster accept writes, once the target cannot. */
   public LeaveReport undo() {
     try {
-      resume(latest());
+      resume(latest(), /* mayDemote= */ true);
       return report.setState(LeaveReports.RESUMED).build();
     } catch (IOException | CliException e) {
       throw failure(e);
@@ -121,6 +125,14 @@ public final class Leave implements AutoCloseable {
     return latest;
   }
 
+  private LiveMigration latestWithWrites() throws IOException {
+    LiveMigration latest = latest();
+    if (stopsWrites(latest)) {
+      throw refused("already-running", "Another `flotilla leave` has stopped writes.");
+    }
+    return latest;
+  }
+
   private static boolean stopsWrites(LiveMigration migration) {
     return switch (migration.getState()) {
       case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT -> true;
@@ -138,7 +150,10 @@ public final class Leave implements AutoCloseable {
       if (server.isMaster() && latest.getState() == State.STATE_LEFT) {
         return true;
       }
-      if (server.isMaster() && server.text("master_replid2").equals(latest.getReplicationId())) {
+      // A server that has restarted from an older file can have the same master_replid2.
+      if (server.isMaster()
+          && latest.getSourceRunIdsList().contains(server.runId())
+          && server.text("master_replid2").equals(latest.getReplicationId())) {
         if (!checkOnly) {
           cluster.putMigration(MigrationClaim.ended(latest, State.STATE_LEFT).build());
         }
@@ -151,7 +166,7 @@ public final class Leave implements AutoCloseable {
       }
     }
     if (!checkOnly) {
-      resume(latest);
+      resume(latest, /* mayDemote= */ false);
       progress.event("An earlier run has not promoted the target. Flotilla accepts writes again.");
     }
     return false;
@@ -202,6 +217,9 @@ public final class Leave implements AutoCloseable {
     ClusterStatus status = cluster.fullStatus();
     if (Standby.link(server, status).isEmpty()) {
       HostPort address = standby.address(server, status);
+      newCheck(status); // Another run or a client may have changed the target since the checks.
+      requireNoBlockers();
+      latestWithWrites();
       standby.attach(address);
       progress.event(
           server.product() + " at " + server.address() + " is now a replica of " + address + ".");
@@ -211,6 +229,7 @@ public final class Leave implements AutoCloseable {
 
   private void leave(Standby.Link link) throws IOException {
     String id = link.replica().getReplicationId();
+    rejectedBefore = standby.info().number(REJECTED);
     // A node's advertised address may be unreachable from here, as behind a tunnel.
     HostPort endpoint =
         cluster.status().getAnsweredBy().equals(link.node().getNodeId())
@@ -229,11 +248,9 @@ public final class Leave implements AutoCloseable {
       if (WriteRefusal.isInForce(promoter)) { // from the cut-over that brought the data here
         promoter.call("CONFIG", "SET", WriteRefusal.MIN_REPLICAS, "0");
       }
-      LiveMigration previous = latest();
-      if (stopsWrites(previous)) {
-        throw refused("already-running", "Another `flotilla leave` has stopped writes.");
-      }
-      WritePause pause = new WritePause(anyNode, previous, report.getTarget(), id, progress);
+      LiveMigration previous = latestWithWrites();
+      WritePause pause =
+          new WritePause(anyNode, previous, report.getTarget(), standby.info(), progress);
       catchUp(node, id);
       Stopwatch paused = new Stopwatch();
       LiveMigration promoting =
@@ -252,8 +269,10 @@ public final class Leave implements AutoCloseable {
           .setUncomparedKeys(comparison.uncomparedKeys())
           .setMigrationId(promoting.getId());
       try {
-        cluster.putMigration(MigrationClaim.ended(promoting, State.STATE_LEFT).build());
-      } catch (IOException e) {
+        if (latest().equals(promoting)) {
+          cluster.putMigration(MigrationClaim.ended(promoting, State.STATE_LEFT).build());
+        }
+      } catch (IOException | CliException e) {
         report.addWarnings(
             "The cluster has not recorded the promotion. Repeat this command when it is available.");
       }
@@ -270,6 +289,12 @@ public final class Leave implements AutoCloseable {
           || !server.text("master_replid").equals(id)
           || waiting.exceeds(Duration.ofMinutes(1))) {
         throw new IOException("the target has stopped replicating, or has started again");
+      }
+      if (server.number(REJECTED) > rejectedBefore) {
+        throw new CliException(
+            ExitCode.DIVERGED,
+            "write-rejected",
+            "The target has rejected a replicated write. Its log names the command.");
       }
       if (server.replicationOffset() >= replica.getAcknowledgedOffset()) {
         return replica;
@@ -295,7 +320,7 @@ public final class Leave implements AutoCloseable {
     }
   }
 
-  private void resume(LiveMigration latest) throws IOException {
+  private void resume(LiveMigration latest, boolean mayDemote) throws IOException {
     if (latest.getState() == State.STATE_PROMOTING || latest.getState() == State.STATE_LEFT) {
       RedisConnection connection = standby.connection();
       String clients = connection.call("CLIENT", "LIST", "TYPE", "normal").text();
@@ -304,6 +329,9 @@ public final class Leave implements AutoCloseable {
       }
       ClusterStatus status = cluster.fullStatus();
       if (!standby.belongsTo(standby.info(), status)) {
+        if (!mayDemote) {
+          throw refused("already-running", "Another `flotilla leave` has promoted the target.");
+        }
         demote(latest, standby.address(standby.info(), status));
       }
     }

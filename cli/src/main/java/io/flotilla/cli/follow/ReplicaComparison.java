@@ -32,6 +32,9 @@ final class ReplicaComparison {
   /** A fraction of a second of work for either side. */
   private static final long BATCH_BYTES = 4 << 20;
 
+  /** An import assembles large values under such names, which are not replicated. */
+  private static final ByteString TEMPORARY_PREFIX = ByteString.copyFromUtf8("flotilla:import:");
+
   private static final int ROUNDS = 3;
 
   /** The number of suspects that share the waits for the replica. */
@@ -97,6 +100,7 @@ final class ReplicaComparison {
             cluster.scanWithRetries(
                 ScanKeysRequest.newBuilder().setDatabase(database).setCursor(cursor).build());
         List<ByteString> missing = new ArrayList<>(page.getNamesList());
+        missing.removeIf(name -> name.startsWith(TEMPORARY_PREFIX));
         missing.removeAll(reader.types(database, missing).keySet());
         visit(database, missing);
         progress.status("Looking for keys that the target lacks in database " + database);

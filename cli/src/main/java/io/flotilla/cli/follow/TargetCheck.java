@@ -67,13 +67,15 @@ final class TargetCheck {
           "maxmemory",
           "The target could evict keys while it replicates. Set replica-ignore-maxmemory yes.");
     }
-    List<Long> counts = cluster.keyCounts();
+    // After a failed SELECT, a replica would apply the writes to another database.
     long databases = number(setting("databases"));
-    if (databases > 0 && counts.stream().skip(databases).anyMatch(keys -> keys > 0)) {
+    if (databases > 0 && databases < WritePause.DATABASES) {
       block(
           "databases",
-          "The cluster has keys in a database that the target lacks. Restart it with databases "
-              + counts.size()
+          "The target has "
+              + databases
+              + " databases. Restart it with databases "
+              + WritePause.DATABASES
               + ".");
     }
     for (String name : List.of("maxmemory-policy", "notify-keyspace-events")) {

@@ -3,6 +3,7 @@ package io.flotilla.cli.follow;
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.LiveMigration.State;
 import java.io.IOException;
@@ -21,7 +22,7 @@ import java.util.function.Supplier;
  */
 final class WritePause {
   static final String UNDECIDED = "leave-unknown";
-  private static final int DATABASES = 16;
+  static final int DATABASES = 16;
 
   /** The work between the last write and the promotion. It must change nothing. */
   interface Verification {
@@ -37,7 +38,7 @@ final class WritePause {
       Supplier<AdminSession> sessions,
       LiveMigration previous,
       String url,
-      String replicationId,
+      ServerInfo target,
       FollowProgress progress) {
     this.sessions = sessions;
     this.progress = progress;
@@ -50,7 +51,8 @@ final class WritePause {
             .setRun(random.nextInt(1, Integer.MAX_VALUE))
             .setDatabases(DATABASES)
             .setSource(url)
-            .setReplicationId(replicationId)
+            .addSourceRunIds(target.runId())
+            .setReplicationId(target.text("master_replid"))
             .setStartedMillis(System.currentTimeMillis())
             .build();
   }

@@ -73,6 +73,9 @@ public final class KeySync {
 
   private record Difference(Item item, String reason) {}
 
+  /** A replica can compute another state for these from the same commands. */
+  private static final List<String> INEXACT_TYPES = List.of("TopK-TYPE", "TDIS-TYPE");
+
   private static final String NOT_COMPARED = "copied, but not compared: ";
 
   private final FencedShards shards;
@@ -121,7 +124,9 @@ public final class KeySync {
     items.removeIf(item -> problems.containsKey(item.source().getKey()));
     KeyComparison.Builder result = KeyComparison.newBuilder().addAllNotCompared(problems.keySet());
     for (Difference difference : readBack(items, true)) {
-      if (difference.reason().startsWith(NOT_COMPARED)) {
+      Value value = difference.item().value();
+      if (difference.reason().startsWith(NOT_COMPARED)
+          || (value != null && INEXACT_TYPES.contains(value.type().toString()))) {
         result.addNotCompared(difference.item().source().getKey());
       } else {
         result.addDifferent(difference.item().source().getKey());

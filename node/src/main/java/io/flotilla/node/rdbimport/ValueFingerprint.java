@@ -17,6 +17,7 @@ import io.flotilla.statemachine.expiry.Expirable;
 import java.nio.ByteBuffer;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
 
 /**
  * A 32-byte digest of a value's content that is independent of its encoding and origin (RESTORE,
@@ -27,6 +28,9 @@ import java.security.NoSuchAlgorithmException;
  * commands cannot set them when a stream is rebuilt. So are its producers, which expire.
  */
 final class ValueFingerprint {
+  private static final byte[] HLL_MAGIC = {'H', 'Y', 'L', 'L'};
+  private static final int HLL_HEADER_BYTES = 16;
+
   private final MessageDigest digest = sha256();
   private final MessageDigest elementDigest = sha256();
   private final boolean asReplicated;
@@ -67,7 +71,7 @@ final class ValueFingerprint {
   private byte[] digest(Value value, long horizonMillis) {
     add(digest, ImportBatch.arg(value.type().toString()));
     switch (value) {
-      case StringValue string -> digest.update(string.array(), 0, string.length());
+      case StringValue string -> string(string.array(), string.length());
       case ListValue list -> list.forEach(element -> add(digest, element));
       case SetValue set ->
           set.forEach(member -> {
@@ -118,6 +122,19 @@ final class ValueFingerprint {
     @Override
     public void writeStringPart(byte[] array, int from, int length) {
       digest.update(array, from, length);
+    }
+  }
+
+  /** PFCOUNT changes a HyperLogLog's cached count even at a replica. */
+  private void string(byte[] bytes, int length) {
+    int magic = HLL_MAGIC.length;
+    if (asReplicated
+        && length >= HLL_HEADER_BYTES
+        && Arrays.equals(bytes, 0, magic, HLL_MAGIC, 0, magic)) {
+      digest.update(bytes, 0, HLL_HEADER_BYTES - Long.BYTES);
+      digest.update(bytes, HLL_HEADER_BYTES, length - HLL_HEADER_BYTES);
+    } else {
+      digest.update(bytes, 0, length);
     }
   }
 
