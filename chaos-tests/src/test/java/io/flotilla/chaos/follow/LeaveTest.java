@@ -97,6 +97,20 @@ final class LeaveTest extends FollowFixture {
     }
   }
 
+  /** A restart does this if the configuration file still has replicaof. */
+  @Test
+  void promotedTargetThatReconnectsKeepsItsWrites() throws IOException {
+    Source redis = source();
+    leave(redis.url()).awaitExit(0);
+    redis.call("SET later kept");
+
+    redis.call("REPLICAOF 127.0.0.1 " + (cluster().client(0).getPort() + TestPorts.PLAIN_OFFSET));
+
+    Awaitility.await()
+        .untilAsserted(() -> assertThat(cluster().log(0)).contains("may have newer data than it"));
+    assertThat(redis.call("GET later")).isEqualTo("kept");
+  }
+
   @Test
   void undoMakesTheTargetAStandbyAgain() throws IOException {
     Source redis = source();

@@ -54,7 +54,7 @@ public final class LeaveReports {
                 + " keys.")
         + "\nSwitch the clients now to "
         + url
-        + ". Flotilla rejects writes.\nIf the target's configuration file has `replicaof`, remove it: a restart would erase the new writes."
+        + ". Flotilla rejects writes.\nIf the target's configuration file has `replicaof`, remove it: a restart would make it read-only."
         + "\n\nTo come back before clients have written there:\n  flotilla leave "
         + url
         + " --undo\nTo come back later:\n  flotilla follow "

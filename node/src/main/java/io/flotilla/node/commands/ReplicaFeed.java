@@ -113,6 +113,11 @@ final class ReplicaFeed implements SessionFeature {
   }
 
   private ReplicaLink synchronize(RedisReplicas replicas) throws IOException, InterruptedException {
+    if (replicas.isClusterLeft()) {
+      throw new IOException(
+          "this cluster has been left, so a replica may have newer data than it: run REPLICAOF NO"
+              + " ONE there, or 'flotilla leave --undo'");
+    }
     ReplicaLink opened =
         replicas
             .open(handshake.address, handshake.isPsync(), session::kill)

@@ -2,6 +2,7 @@ package io.flotilla.node.psync;
 
 import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.RedisReplicaState;
+import io.flotilla.proto.metadata.LiveMigration.State;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import java.io.IOException;
@@ -61,6 +62,15 @@ public final class RedisReplicas implements AutoCloseable {
 
   private Optional<ReplicaStream> find(String id) {
     return streams.stream().filter(stream -> stream.id.equals(id)).findFirst();
+  }
+
+  /**
+   * Whether {@code flotilla leave} may have promoted a replica. If that restarts with its old
+   * configuration, a file would erase the writes that it has accepted since.
+   */
+  public boolean isClusterLeft() {
+    State state = environment.metadata().get().getLiveMigration().getState();
+    return state == State.STATE_PROMOTING || state == State.STATE_LEFT;
   }
 
   /**
