@@ -38,7 +38,7 @@ final class SearchCases {
   private static final int FIRST_OPTION = 3;
 
   /** The names of other cases that take seconds. */
-  private static final String SLOW_AGGREGATION = ".* =(split|lists) .*on huge documents";
+  private static final String OTHER_SLOW_CASES = ".* =(split|lists) .*on huge documents|.* =returned .*on tiny documents";
 
   private static final String SCHEMA =
       "PREFIX 1 {a}doc SCHEMA t TEXT SORTABLE g TAG n NUMERIC p GEO"
@@ -148,7 +148,7 @@ final class SearchCases {
   static List<List<String>> transaction(Case testCase) {
     List<List<String>> requests = new ArrayList<>(testCase.requests(Mode.MULTI));
     String name = testCase.name();
-    if (SLOW_QUERIES.lines().anyMatch(name::startsWith) || name.matches(SLOW_AGGREGATION)) {
+    if (SLOW_QUERIES.lines().anyMatch(name::startsWith) || name.matches(OTHER_SLOW_CASES)) {
       for (int i = FULL_SEARCHES; i < requests.size(); i++) {
         List<String> search = new ArrayList<>(requests.get(i));
         search.addAll(FIRST_OPTION, SHORT_TIMEOUT);

@@ -31,7 +31,7 @@ final class LocalChangeHandler implements ChangeHandler {
   private static final Duration HEARTBEAT_INTERVAL = Duration.ofMillis(400);
 
   /** Entries that follow each other more closely share a batch, and its context switches. */
-  private static final Duration BATCH_INTERVAL = Duration.ofMillis(1);
+  private static final Duration BATCH_INTERVAL = Duration.ofMillis(4);
 
   private static final Duration LOCK_POLL_INTERVAL = Duration.ofMillis(2);
 
