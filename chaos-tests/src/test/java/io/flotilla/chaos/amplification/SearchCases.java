@@ -38,7 +38,8 @@ final class SearchCases {
   private static final int FIRST_OPTION = 3;
 
   /** The names of other cases that take seconds. */
-  private static final String OTHER_SLOW_CASES = ".* =(split|lists) .*on huge documents|.* =returned .*on tiny documents";
+  private static final String OTHER_SLOW_CASES =
+      ".* =(split|lists) .*on huge documents|.* =returned .*on tiny documents";
 
   private static final String SCHEMA =
       "PREFIX 1 {a}doc SCHEMA t TEXT SORTABLE g TAG n NUMERIC p GEO"
