@@ -32,6 +32,7 @@ import java.util.TreeMap;
 import java.util.function.BooleanSupplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -42,6 +43,7 @@ import org.junit.jupiter.params.provider.EnumSource;
  * new merger regularly starts at a snapshot. The replica must never show part of a transfer between
  * accounts, and must equal the cluster whenever it has caught up.
  */
+@Tag("slow")
 final class ChangeStreamSimulationTest {
 
   private static final int ROUNDS = 12;
