@@ -28,6 +28,7 @@ import picocli.CommandLine.Mixin;
       LatencyBenchmark.class,
       ScaleOutBenchmark.class,
       MemoryBenchmark.class,
+      CapacityBenchmark.class,
       BackupBenchmark.class,
       RestoreBenchmark.class,
       ArchiveBenchmark.class,

@@ -238,7 +238,8 @@ final class MemoryBenchmark implements Callable<Integer> {
 
   private Growth flotilla(DataSet data, int elements, ObjectNode row) {
     try (Workspace workspace = new Workspace();
-        FlotillaTarget flotilla = FlotillaTarget.startSingleNode(workspace, SMALLEST_HEAP)) {
+        FlotillaTarget flotilla =
+            FlotillaTarget.startSingleNode(workspace, 1, SMALLEST_HEAP, null)) {
       ProcessHandle node = flotilla.process(0);
       data.fill(flotilla.port(), elements);
       flush(flotilla.port());

@@ -115,20 +115,27 @@ public final class FlotillaTarget implements Target {
   }
 
   /**
-   * Starts a single-node, single-shard cluster with these JVM flags added to FLOTILLA_NODE_OPTS.
+   * Starts a single node with these JVM flags added to FLOTILLA_NODE_OPTS.
+   *
+   * @param launcher another build's {@code bin/flotilla}, or null for this build
    */
-  public static FlotillaTarget startSingleNode(Workspace workspace, String flags) {
-    FlotillaTarget target = prepareOneShard(workspace, 1, flags);
+  public static FlotillaTarget startSingleNode(
+      Workspace workspace, int shards, String flags, @Nullable Path launcher) {
+    FlotillaTarget target = prepare(workspace, name(shards), 1, shards).withFlags(flags);
+    target.cluster.setLauncher(launcher);
     target.up();
     return target;
   }
 
   /** Creates a cluster with these JVM flags added to FLOTILLA_NODE_OPTS, without starting it. */
   static FlotillaTarget prepareOneShard(Workspace workspace, int nodes, String flags) {
+    return prepare(workspace, name(1), nodes, 1).withFlags(flags);
+  }
+
+  private FlotillaTarget withFlags(String flags) {
     String all = System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", "") + " " + flags;
-    FlotillaTarget target = prepare(workspace, name(1), nodes, 1);
-    target.cluster.setEnvironment(Map.of("FLOTILLA_NODE_OPTS", all));
-    return target;
+    cluster.setEnvironment(Map.of("FLOTILLA_NODE_OPTS", all));
+    return this;
   }
 
   private static FlotillaTarget prepare(Workspace workspace, String name, int nodes, int shards) {

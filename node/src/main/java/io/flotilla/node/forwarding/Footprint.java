@@ -4,6 +4,8 @@ import io.flotilla.node.forwarding.IncomingMessage.LongString;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.statemachine.apply.ReplyRecorder;
+import io.flotilla.statemachine.reply.Reply;
+import java.util.function.Consumer;
 
 /**
  * The size of a message.
@@ -27,12 +29,14 @@ record Footprint(long bytes, long heapBytes, long decodingBytes) {
       for (int i = 0; i < run.calls().size() && bytes >= HeapSize.MIN_PADDED_BYTES; i++) {
         for (byte[][] argv : ReplyRecorder.commandsOf(run.calls().get(i).item())) {
           for (byte[] argument : argv) {
-            strings.add(argument);
+            strings.add(argument.length);
           }
         }
       }
     } else if (bytes >= HeapSize.MIN_PADDED_BYTES && message instanceof Message.Result result) {
-      result.outcomes().forEach(each -> ReplyParts.forEachString(each.reply(), strings::add));
+      // The origin receives each string into one array, even if it is in pages here.
+      Consumer<Reply> add = string -> strings.add(ReplyParts.stringLength(string));
+      result.outcomes().forEach(each -> ReplyParts.forEachString(each.reply(), add));
     }
     long heapBytes = bytes + objectBytes + strings.paddingBytes;
     // Decoding frees the pieces and copies no long string, so one other is on the heap twice.
@@ -58,10 +62,10 @@ record Footprint(long bytes, long heapBytes, long decodingBytes) {
     long paddingBytes;
     long maxCopiedLength;
 
-    void add(byte[] string) {
-      paddingBytes += HeapSize.paddingOf(string.length);
-      if (string.length < LongString.MIN_BYTES) {
-        maxCopiedLength = Math.max(maxCopiedLength, string.length);
+    void add(int length) {
+      paddingBytes += HeapSize.paddingOf(length);
+      if (length < LongString.MIN_BYTES) {
+        maxCopiedLength = Math.max(maxCopiedLength, length);
       }
     }
   }

@@ -1,7 +1,6 @@
 package io.flotilla.node.forwarding;
 
 import com.google.protobuf.ByteString;
-import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.forwarding.IncomingMessage.LongString;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
@@ -12,9 +11,11 @@ import io.flotilla.node.peer.FrameKind;
 import io.flotilla.node.peer.MalformedFrameException;
 import io.flotilla.node.peer.PeerConnection;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.statemachine.bytes.BlockWriter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.SharingWriter;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -83,7 +84,7 @@ final class FrameLink implements Link {
   private final MemoryPool pool;
   private final ConnectionLoop home;
   private final Executor codec;
-  private final Consumer<byte[]> smallBlocks = this::writeSmallBlock;
+  private final BlockWriter smallBlocks = this::writeSmallBlock;
   private Consumer<Message> handler = message -> {};
 
   private ByteSink small = new ByteSink(INITIAL_BUFFER_BYTES);
@@ -311,24 +312,11 @@ final class FrameLink implements Link {
         () -> {});
   }
 
-  /** Its parts alternate between copied bytes and a shared array. */
+  /** Its parts alternate between copied bytes and a shared string. */
   private static Encoded encodeLarge(Message message) {
-    List<ByteString> parts = new ArrayList<>();
-    ByteSink sink = new ByteSink(2 * MIN_SHARED_BYTES);
-    MessageCodec.encode(
-        message,
-        sink,
-        bytes -> {
-          sink.varint(bytes.length);
-          if (sink.size() + bytes.length < MIN_SHARED_BYTES) {
-            sink.raw(bytes, 0, bytes.length);
-          } else {
-            parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
-            parts.add(UnsafeByteOperations.unsafeWrap(bytes));
-            sink.clear();
-          }
-        });
-    parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
+    SharingWriter writer = new SharingWriter(MIN_SHARED_BYTES);
+    MessageCodec.encode(message, writer.sink(), writer);
+    List<ByteString> parts = writer.finish();
     List<LongString> longStrings = new ArrayList<>(0);
     long sharedBytes = 0;
     for (int i = 1, offset = 0; i < parts.size(); i += 2) {

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.BlockWriter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
@@ -27,7 +28,6 @@ import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
-import java.util.function.Consumer;
 import java.util.function.Supplier;
 
 /**
@@ -132,12 +132,8 @@ final class MessageCodec {
     return bytes;
   }
 
-  /**
-   * Writes a message.
-   *
-   * @param blocks writes bytes with their length, like {@link ByteSink#block}
-   */
-  static void encode(Message message, ByteSink sink, Consumer<byte[]> blocks) {
+  /** Writes a message. */
+  static void encode(Message message, ByteSink sink, BlockWriter blocks) {
     switch (message) {
       case Message.Execute execute -> encodeExecute(execute, sink, blocks);
       case Message.Result result -> encodeResult(result, sink, blocks);
@@ -167,8 +163,7 @@ final class MessageCodec {
     return sink.u8(type).u64(id.getMostSignificantBits()).u64(id.getLeastSignificantBits());
   }
 
-  private static void encodeExecute(
-      Message.Execute execute, ByteSink sink, Consumer<byte[]> blocks) {
+  private static void encodeExecute(Message.Execute execute, ByteSink sink, BlockWriter blocks) {
     Message.Numbers numbers = execute.numbers();
     int flags =
         (numbers == null ? 0 : LOGGED | (numbers.resent() ? RESENT : 0))
@@ -206,7 +201,7 @@ final class MessageCodec {
     }
   }
 
-  private static void encodeResult(Message.Result result, ByteSink sink, Consumer<byte[]> blocks) {
+  private static void encodeResult(Message.Result result, ByteSink sink, BlockWriter blocks) {
     boolean timed = false;
     for (Outcome outcome : result.outcomes()) {
       timed |= !outcome.commandTimes().isEmpty();
@@ -232,7 +227,7 @@ final class MessageCodec {
   }
 
   private static void encodeScriptCalls(
-      ScriptCallReport report, ByteSink sink, Consumer<byte[]> blocks) {
+      ScriptCallReport report, ByteSink sink, BlockWriter blocks) {
     sink.varint(report.commands().size());
     if (report.isEmpty()) {
       return;

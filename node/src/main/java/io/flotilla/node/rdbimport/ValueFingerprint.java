@@ -71,7 +71,7 @@ final class ValueFingerprint {
   private byte[] digest(Value value, long horizonMillis) {
     add(digest, ImportBatch.arg(value.type().toString()));
     switch (value) {
-      case StringValue string -> string(string.array(), string.length());
+      case StringValue string -> string(string);
       case ListValue list -> list.forEach(element -> add(digest, element));
       case SetValue set ->
           set.forEach(member -> {
@@ -126,16 +126,15 @@ final class ValueFingerprint {
   }
 
   /** PFCOUNT changes a HyperLogLog's cached count even at a replica. */
-  private void string(byte[] bytes, int length) {
-    int magic = HLL_MAGIC.length;
+  private void string(StringValue string) {
+    int from = 0;
     if (asReplicated
-        && length >= HLL_HEADER_BYTES
-        && Arrays.equals(bytes, 0, magic, HLL_MAGIC, 0, magic)) {
-      digest.update(bytes, 0, HLL_HEADER_BYTES - Long.BYTES);
-      digest.update(bytes, HLL_HEADER_BYTES, length - HLL_HEADER_BYTES);
-    } else {
-      digest.update(bytes, 0, length);
+        && string.length() >= HLL_HEADER_BYTES
+        && Arrays.equals(string.range(0, HLL_MAGIC.length), HLL_MAGIC)) {
+      string.forEachRun(0, HLL_HEADER_BYTES - Long.BYTES, digest::update);
+      from = HLL_HEADER_BYTES;
     }
+    string.forEachRun(from, string.length(), digest::update);
   }
 
   private void addUnordered() {

@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -88,9 +89,22 @@ final class PacedOutput {
     this.memory = memory;
     this.progressed = progressed;
     this.smallReplies = new ReplyEncoder(loop.buffers(), this::append);
-    this.chunkEncoder =
-        new ReplyEncoder(
-            loop.buffers(), (array, offset, length) -> send(copy(array, offset, length)));
+    this.chunkEncoder = new ReplyEncoder(loop.buffers(), new ChunkSink());
+  }
+
+  /** Sends each range in one buffer, however many pages it spans. */
+  private final class ChunkSink implements ReplyEncoder.Sink {
+    @Override
+    public void bytes(byte[] array, int offset, int length) {
+      send(copy(array, offset, length));
+    }
+
+    @Override
+    public void pages(PagedBytes pages, int offset, int length) {
+      ByteBuf buffer = socket.alloc().directBuffer(length);
+      pages.forEachRun(offset, offset + length, buffer::writeBytes);
+      send(buffer);
+    }
   }
 
   /** Adds a reply; sending starts with the next {@link #flush}. */

@@ -13,8 +13,9 @@ final class ReplyCursor {
   private final ArrayDeque<Iterator<? extends Reply>> open = new ArrayDeque<>(4);
 
   /** The string being written; complete up to {@link #offset}. */
-  private byte[] string = BufferPool.NONE;
+  private Reply string = Reply.EMPTY_BULK;
 
+  private int stringLength;
   private int offset;
 
   ReplyCursor(Reply reply, Protocol protocol) {
@@ -31,12 +32,12 @@ final class ReplyCursor {
     long end = encoder.position() + bytes;
     while (!open.isEmpty()) {
       long remaining = end - encoder.position();
-      if (offset == string.length && !open.getLast().hasNext()) {
+      if (offset == stringLength && !open.getLast().hasNext()) {
         open.removeLast();
       } else if (remaining <= 0) {
         return false;
-      } else if (offset < string.length) {
-        continueString(encoder, (int) Math.min(remaining, string.length - offset));
+      } else if (offset < stringLength) {
+        continueString(encoder, (int) Math.min(remaining, stringLength - offset));
       } else {
         begin(encoder, open.getLast().next(), remaining);
       }
@@ -45,10 +46,11 @@ final class ReplyCursor {
   }
 
   private void begin(ReplyEncoder encoder, Reply reply, long remaining) {
-    byte[] bytes = ReplyParts.string(reply);
-    if (bytes != null && bytes.length > remaining) {
-      encoder.beginString(reply, bytes.length, protocol);
-      string = bytes;
+    int length = ReplyParts.stringLength(reply);
+    if (length > remaining) {
+      encoder.beginString(reply, length, protocol);
+      string = reply;
+      stringLength = length;
       offset = 0;
       return;
     }
@@ -61,7 +63,7 @@ final class ReplyCursor {
   private void continueString(ReplyEncoder encoder, int length) {
     encoder.raw(string, offset, length);
     offset += length;
-    if (offset == string.length) {
+    if (offset == stringLength) {
       encoder.endString();
     }
   }

@@ -1,5 +1,8 @@
 package io.flotilla.node.resp;
 
+import static java.util.Objects.requireNonNull;
+
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;
 import java.util.AbstractList;
@@ -21,6 +24,11 @@ final class ReplyEncoder {
   interface Sink {
     /** Accepts a range of an array, which it must copy before returning. */
     void bytes(byte[] array, int offset, int length);
+
+    /** Accepts a range of a string in pages. */
+    default void pages(PagedBytes pages, int offset, int length) {
+      pages.forEachRun(offset, offset + length, this::bytes);
+    }
   }
 
   /**
@@ -54,7 +62,7 @@ final class ReplyEncoder {
     for (int i = 0, n = elements.size(); i < n; i++) {
       Reply element = elements.get(i);
       if (element instanceof Reply.Bulk bulk) {
-        bulk(bulk.bytes());
+        bulk(bulk);
       } else {
         write(element, protocol);
       }
@@ -68,7 +76,7 @@ final class ReplyEncoder {
       case Reply.Simple simple -> line('+', simple.text());
       case Reply.Error error -> line('-', error.text());
       case Reply.Int number -> header(':', number.value());
-      case Reply.Bulk bulk -> bulk(bulk.bytes());
+      case Reply.Bulk bulk -> bulk(bulk);
       case Reply.Nil nil -> constant(resp3 ? NULL : NULL_BULK);
       case Reply.NilArray nil -> constant(resp3 ? NULL : NULL_ARRAY);
       case Reply.Array array -> {
@@ -140,6 +148,17 @@ final class ReplyEncoder {
     }
   }
 
+  /** Writes a part of a bulk or verbatim string. */
+  void raw(Reply string, int offset, int count) {
+    if (string instanceof Reply.Bulk bulk && bulk.pages() instanceof PagedBytes pages) {
+      spill();
+      sink.pages(pages, offset, count);
+      spilledBytes += count;
+    } else {
+      raw((byte[]) requireNonNull(ReplyParts.string(string)), offset, count);
+    }
+  }
+
   void raw(byte[] bytes, int offset, int count) {
     if (count >= BYPASS_BYTES) {
       spill();
@@ -193,6 +212,17 @@ final class ReplyEncoder {
         return elements.size() / 2;
       }
     };
+  }
+
+  private void bulk(Reply.Bulk bulk) {
+    PagedBytes pages = bulk.pages();
+    if (pages == null) {
+      bulk(bulk.bytes());
+    } else {
+      header('$', pages.length());
+      raw(bulk, 0, pages.length());
+      endString();
+    }
   }
 
   private void bulk(byte[] bytes) {

@@ -1,5 +1,7 @@
 package io.flotilla.node.resp;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
@@ -209,10 +211,11 @@ public final class ReplyMemoryLimit {
     }
     long bytesBefore = written.bytes();
     Held whole = add(new Held(reply, measured.bytes, measured.length));
-    for (byte[] string : measured.longStrings) {
+    for (Reply each : measured.longStrings) {
+      Object string = requireNonNull(ReplyParts.string(each));
+      int length = ReplyParts.stringLength(each);
       Held shared = holdAgain(string);
-      whole.strings.add(
-          shared != null ? shared : add(new Held(string, string.length, string.length)));
+      whole.strings.add(shared != null ? shared : add(new Held(string, length, length)));
     }
     long addedBytes = written.bytes() - bytesBefore;
     if (addedBytes > largestBytes) {
@@ -256,30 +259,31 @@ public final class ReplyMemoryLimit {
 
   /** Measures a reply in one pass. */
   private static final class Measurement {
-    final List<byte[]> longStrings = new ArrayList<>(1);
+    final List<Reply> longStrings = new ArrayList<>(1);
 
     /** The reply's heap usage, excluding its long strings. */
     long bytes;
 
     long length;
-    private @Nullable Set<byte[]> seen;
+    private @Nullable Set<Object> seen;
 
     void add(Reply reply) {
       long own = ReplyParts.ownLength(reply);
       length += own;
       bytes += ReplySize.ELEMENT_BYTES;
-      byte[] string = ReplyParts.string(reply);
+      Object string = ReplyParts.string(reply);
+      int stringLength = ReplyParts.stringLength(reply);
       if (string == null) {
         bytes += own;
         ReplyParts.elements(reply).forEach(this::add);
-      } else if (string.length >= SHARED_STRING_BYTES) {
-        longStrings.add(string);
-      } else if (string.length <= ReplySize.ELEMENT_BYTES || !isRepeated(string)) {
-        bytes += string.length;
+      } else if (stringLength >= SHARED_STRING_BYTES) {
+        longStrings.add(reply);
+      } else if (stringLength <= ReplySize.ELEMENT_BYTES || !isRepeated(string)) {
+        bytes += stringLength;
       }
     }
 
-    private boolean isRepeated(byte[] string) {
+    private boolean isRepeated(Object string) {
       if (bytes < REPEATS_FROM_BYTES) {
         return false;
       }

@@ -33,31 +33,42 @@ public final class ReplyParts {
     };
   }
 
-  /** The bytes of a bulk or verbatim string; null for any other reply. */
-  static byte @Nullable [] string(Reply reply) {
+  /** The array or the pages of a bulk or verbatim string; null for any other reply. */
+  static @Nullable Object string(Reply reply) {
     if (reply instanceof Reply.Bulk bulk) {
-      return bulk.bytes();
+      return bulk.pages() == null ? bulk.bytes() : bulk.pages();
     }
     return reply instanceof Reply.Verbatim verbatim ? verbatim.bytes() : null;
   }
 
-  /** Visits the strings of a reply at all depths. */
-  public static void forEachString(Reply reply, Consumer<byte[]> visitor) {
-    byte[] string = string(reply);
-    if (string != null) {
-      visitor.accept(string);
+  /** The length of a bulk or verbatim string; −1 for any other reply. */
+  public static int stringLength(Reply reply) {
+    if (reply instanceof Reply.Bulk bulk) {
+      return bulk.length();
+    }
+    return reply instanceof Reply.Verbatim verbatim ? verbatim.bytes().length : -1;
+  }
+
+  /** Visits the bulk and verbatim strings of a reply at all depths. */
+  public static void forEachString(Reply reply, Consumer<Reply> visitor) {
+    if (stringLength(reply) >= 0) {
+      visitor.accept(reply);
     } else {
       elements(reply).forEach(each -> forEachString(each, visitor));
     }
   }
 
-  /** The heap that a reply occupies, given its size by content. */
+  /** The heap that a reply occupies, given its size by content. Pages have no padding. */
   public static long heapBytes(Reply reply, long contentBytes) {
     if (contentBytes < HeapSize.MIN_PADDED_BYTES) {
       return contentBytes;
     }
     long[] bytes = {contentBytes};
-    forEachString(reply, string -> bytes[0] += HeapSize.paddingOf(string.length));
+    forEachString(
+        reply,
+        each ->
+            bytes[0] +=
+                string(each) instanceof byte[] array ? HeapSize.paddingOf(array.length) : 0);
     return bytes[0];
   }
 
@@ -65,7 +76,7 @@ public final class ReplyParts {
   static long ownLength(Reply reply) {
     return FRAMING_BYTES
         + switch (reply) {
-          case Reply.Bulk bulk -> (long) bulk.bytes().length;
+          case Reply.Bulk bulk -> (long) bulk.length();
           case Reply.Simple simple -> simple.text().length();
           case Reply.Error error -> error.text().length();
           case Reply.Verbatim verbatim -> verbatim.bytes().length;
@@ -85,7 +96,7 @@ public final class ReplyParts {
     for (int i = 0, n = elements.size(); i < n && left >= 0; i++) {
       Reply element = elements.get(i);
       if (element instanceof Reply.Bulk bulk) {
-        left -= FRAMING_BYTES + (long) bulk.bytes().length;
+        left -= FRAMING_BYTES + (long) bulk.length();
       } else if (element instanceof Reply.Double) {
         left -= FRAMING_BYTES;
       } else {

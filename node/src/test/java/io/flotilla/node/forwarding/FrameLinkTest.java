@@ -19,6 +19,7 @@ import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
@@ -96,6 +97,21 @@ final class FrameLinkTest {
         .isEqualTo("01" + GROUP_HEX + "0506007f01" + "0203020161");
     assertThat(hex(new Message.Execute(GROUP, 5, 6, null, 9, false, 127, calls)))
         .isEqualTo("01" + GROUP_HEX + "0506087f0901" + "0203020161");
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {70_000, 600_000, (1 << 20) + 1})
+  void stringInPagesArrivesLikeAnArray(int length) {
+    byte[] bytes = new byte[length];
+    new Random(length).nextBytes(bytes);
+    Reply paged = new Reply.Bulk(PagedBytes.copyOf(bytes, length));
+    Message flat = result(Reply.array(Reply.bulk(bytes), Reply.ONE, Reply.bulk(bytes)));
+    Message sent = result(Reply.array(paged, Reply.ONE, paged));
+    sending.send(sent);
+    deliver();
+
+    assertThat(Footprint.of(sent)).isEqualTo(Footprint.of(flat));
+    assertThat(hex(received.getFirst()).equals(hex(flat))).isTrue();
   }
 
   @Test

@@ -3,6 +3,7 @@ package io.flotilla.node.resp;
 import static io.flotilla.node.resp.Requests.latin1;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayOutputStream;
 import java.nio.charset.StandardCharsets;
@@ -76,6 +77,14 @@ class ReplyEncoderTest {
     String big = "$" + large.length + "/" + "x".repeat(large.length) + "/";
     String expected = "*5/$1/a/" + big + "$1/b/*20000/" + small + big;
     expect(mixed, expected, expected);
+  }
+
+  @Test
+  void stringInPagesIsEncodedLikeAnArray() {
+    String text = "abc".repeat(PagedBytes.MAX_FLAT_BYTES / 2);
+    Reply paged = new Reply.Bulk(PagedBytes.copyOf(latin1(text), text.length()));
+    String expected = "*3/$1/a/$" + text.length() + "/" + text + "/$1/b/";
+    expect(Reply.array(A, paged, B), expected, expected);
   }
 
   @Property

@@ -69,8 +69,10 @@ final class Invocation {
     return switch (reply) {
       case Reply.Simple simple -> simple.text();
       case Reply.Int number -> String.valueOf(number.value());
-      case Reply.Bulk(byte[] bytes) ->
-          bytes.length > 0 && bytes[0] == 0 ? "#" + bytes.length : Ascii.text(bytes);
+      case Reply.Bulk bulk ->
+          bulk.length() > 0 && bulk.bytes()[0] == 0
+              ? "#" + bulk.length()
+              : Ascii.text(bulk.bytes());
       case Reply.Array array -> array.elements().stream().map(Invocation::text).toList().toString();
       case Reply.Error error ->
           error.text().matches("ERR (value is not an integer|no such key).*")

@@ -165,6 +165,7 @@ public final class ShardStateMachine {
             : EntryBudget.UNLIMITED);
     EntryResult result = run(entry, listener);
     serveAfterEntry();
+    databases.endEntry();
     return result;
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.changes;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.RedisModule;
@@ -59,8 +60,8 @@ final class KeyRecords {
     boolean expires = stored.expiresAtMillis() != Expirable.NEVER;
     switch (stored.value()) {
       case StringValue string when expires ->
-          output.add(database, "SET", key, string.bytes(), "PXAT", stored.expiresAtMillis());
-      case StringValue string -> output.add(database, "SET", key, string.bytes());
+          output.add(database, "SET", key, content(string), "PXAT", stored.expiresAtMillis());
+      case StringValue string -> output.add(database, "SET", key, content(string));
       case HashValue hash when hash.expiringFields() > 0 -> {
         // Redis and Valkey have the same commands for such a hash, but different payloads.
         List<byte[]> fields = new ArrayList<>();
@@ -73,6 +74,11 @@ final class KeyRecords {
       }
       default -> restore(stored.value(), expires ? stored.expiresAtMillis() : 0);
     }
+  }
+
+  private static Object content(StringValue string) {
+    PagedBytes pages = string.pages();
+    return pages == null ? string.bytes() : pages;
   }
 
   private void restore(Value value, long expiresAtMillis) {

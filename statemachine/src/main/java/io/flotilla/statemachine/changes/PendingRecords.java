@@ -27,7 +27,7 @@ final class PendingRecords {
   private static final int ARGUMENT_BYTES = 24;
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
-  private record Call(int database, byte[][] argv) {}
+  private record Call(int database, Object[] argv) {}
 
   private final SortedSet<String> requirements = new TreeSet<>();
   private List<Call> calls = new ArrayList<>();
@@ -59,11 +59,13 @@ final class PendingRecords {
     addCommand(database, RespCommands.argv(arguments));
   }
 
-  void addCommand(int database, byte[][] argv) {
+  /** Adds a command whose arguments are byte arrays or pages. */
+  void addCommand(int database, Object[] argv) {
     long bytes = 0;
-    for (byte[] argument : argv) {
-      bytes += ARGUMENT_BYTES + Math.min(argument.length, freeArgumentBytes);
-      freeArgumentBytes = Math.max(freeArgumentBytes, argument.length);
+    for (Object argument : argv) {
+      int length = RespCommands.lengthOf(argument);
+      bytes += ARGUMENT_BYTES + Math.min(length, freeArgumentBytes);
+      freeArgumentBytes = Math.max(freeArgumentBytes, length);
     }
     charge(bytes);
     calls.add(new Call(database, argv));

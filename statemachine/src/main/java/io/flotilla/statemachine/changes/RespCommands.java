@@ -5,6 +5,7 @@ import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.keyspace.Databases;
 import java.util.ArrayList;
 import java.util.List;
@@ -32,30 +33,43 @@ public final class RespCommands {
     return commands.take();
   }
 
-  static byte[][] argv(Object... arguments) {
-    byte[][] argv = new byte[arguments.length][];
+  /** Converts each argument to a byte array, unless it is {@link PagedBytes}. */
+  static Object[] argv(Object... arguments) {
+    Object[] argv = new Object[arguments.length];
     for (int i = 0; i < argv.length; i++) {
-      argv[i] = arguments[i] instanceof byte[] bytes ? bytes : Ascii.bytes(arguments[i].toString());
+      Object each = arguments[i];
+      argv[i] =
+          each instanceof byte[] || each instanceof PagedBytes
+              ? each
+              : Ascii.bytes(each.toString());
     }
     return argv;
   }
 
+  /** The length of an element of {@link #argv}. */
+  static int lengthOf(Object argument) {
+    return argument instanceof byte[] bytes ? bytes.length : ((PagedBytes) argument).length();
+  }
+
   /** Appends a command, whose arguments must never be modified. */
-  void add(int database, byte[][] argv) {
+  void add(int database, Object[] argv) {
     select(database);
     add(argv);
   }
 
   /** Appends a command that uses no database. */
-  void add(byte[][] argv) {
+  void add(Object[] argv) {
     header('*', argv.length);
-    for (byte[] argument : argv) {
-      header('$', argument.length);
-      if (argument.length < SHARED_BYTES) {
-        sink.raw(argument, 0, argument.length);
+    for (Object argument : argv) {
+      header('$', lengthOf(argument));
+      if (argument instanceof byte[] bytes && bytes.length < SHARED_BYTES) {
+        sink.raw(bytes, 0, bytes.length);
       } else {
         endPiece();
-        pieces.add(UnsafeByteOperations.unsafeWrap(argument));
+        pieces.add(
+            argument instanceof byte[] bytes
+                ? UnsafeByteOperations.unsafeWrap(bytes)
+                : ((PagedBytes) argument).toByteString());
       }
       sink.u8('\r').u8('\n');
     }

@@ -122,7 +122,7 @@ public final class RandomSample {
   private static long bytes(List<? extends Reply> element) {
     long bytes = 0;
     for (Reply part : element) {
-      bytes += part instanceof Reply.Bulk bulk ? bulk.bytes().length : 0;
+      bytes += part instanceof Reply.Bulk bulk ? bulk.length() : 0;
     }
     return bytes;
   }

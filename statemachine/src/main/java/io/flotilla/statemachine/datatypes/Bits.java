@@ -19,7 +19,7 @@ public final class Bits {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-  /** A draft is scanned in copied parts of this many bits. */
+  /** Pages and drafts are scanned in copied parts of this many bits. */
   private static final int PART_BITS = 8 * 4096;
 
   private Bits() {}
@@ -38,13 +38,14 @@ public final class Bits {
    * Counts the 1 bits from {@code from} to {@code to}, exclusive. Both must be within the string.
    */
   public static long count(StringValue string, long from, long to) {
-    if (!string.isDraft()) {
+    if (string.isFlat()) {
       return count(string.array(), from, to);
     }
     long count = 0;
+    byte[] part = partBuffer(from, to);
     for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
       long bits = Math.min(PART_BITS, to - start);
-      count += count(part(string, start, bits), Math.max(0, from - start), bits);
+      count += count(read(string, start, bits, part), Math.max(0, from - start), bits);
     }
     return count;
   }
@@ -69,12 +70,13 @@ public final class Bits {
    * or −1.
    */
   public static long find(StringValue string, int bit, long from, long to) {
-    if (!string.isDraft()) {
+    if (string.isFlat()) {
       return find(string.array(), bit, from, to);
     }
+    byte[] part = partBuffer(from, to);
     for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
       long bits = Math.min(PART_BITS, to - start);
-      long found = find(part(string, start, bits), bit, Math.max(0, from - start), bits);
+      long found = find(read(string, start, bits, part), bit, Math.max(0, from - start), bits);
       if (found >= 0) {
         return start + found;
       }
@@ -99,8 +101,13 @@ public final class Bits {
     return -1;
   }
 
-  private static byte[] part(StringValue string, long start, long bits) {
-    return string.range((int) (start / Byte.SIZE), (int) Math.ceilDiv(start + bits, Byte.SIZE));
+  private static byte[] partBuffer(long from, long to) {
+    return new byte[Math.clamp((to - from) / Byte.SIZE + 2, 0, PART_BITS / Byte.SIZE)];
+  }
+
+  private static byte[] read(StringValue string, long start, long bits, byte[] part) {
+    string.read((int) (start / Byte.SIZE), part, (int) Math.ceilDiv(bits, Byte.SIZE));
+    return part;
   }
 
   /** Reads an unsigned integer of 1 to 64 bits at the given bit offset. */

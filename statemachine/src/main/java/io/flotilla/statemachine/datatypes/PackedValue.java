@@ -79,7 +79,7 @@ public final class PackedValue {
   }
 
   private static @Nullable PackedValue ofString(StringValue string) {
-    if (string.isDraft()) {
+    if (!string.isFlat()) {
       return null;
     }
     Format format = string.isChangedInPlace() ? Format.STRING_CHANGED_IN_PLACE : Format.STRING;

@@ -1,6 +1,10 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.bytes.PagedBuffer;
+import io.flotilla.statemachine.bytes.PagedBytes;
+import java.nio.ByteBuffer;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -12,10 +16,14 @@ import org.jspecify.annotations.Nullable;
  * stays wrapped, with spare capacity to amortize growth. {@code OBJECT ENCODING} reflects this: int
  * and embstr are bare, and raw is either long or modified.
  *
- * <p>The capture of a bare string is the array itself. A string modified in place is captured by a
- * {@link StringSnapshot}, which is notified before bytes are overwritten.
+ * <p>A string above {@link PagedBytes#MAX_FLAT_BYTES} is in pages, and a bare one is stored as
+ * {@link PagedBytes}. The exception is a caller's array, which {@link #needsPages} until its entry
+ * ends. The layout is not replicated: no result, size or budget may depend on it.
  *
- * <p>A {@link #draft} of a long string reads the original's array and writes to {@link
+ * <p>Replies and captures share the content. The next write copies the array, or the pages that it
+ * changes.
+ *
+ * <p>A {@link #draft} of a long string reads the original's content and writes to {@link
  * CopiedBlocks}. A {@link #checkpoint} does the opposite: it copies blocks before they change.
  *
  * <p>Invariant: bytes from {@link #length} to the end of {@link #array} are zero, so that growing
@@ -34,8 +42,8 @@ public final class StringValue implements Value {
   public static final int LEVEL_3_MAX_LENGTH = 128 * 1024 * 1024;
 
   /**
-   * Below this length a growing string doubles; from here on it grows by an eighth. G1 rounds large
-   * arrays up to whole regions, so a doubled one could take four times the bytes that are counted.
+   * Below this length the capacity of a growing string doubles; from here on it grows by an eighth.
+   * Pages need no spare capacity, but budgets are replicated and still charge it.
    */
   private static final long DOUBLING_LENGTH = 128 * 1024;
 
@@ -48,17 +56,19 @@ public final class StringValue implements Value {
   /** A draft of a string up to this length is a full copy. */
   private static final int COPIED_DRAFT_LENGTH = 16 * 1024;
 
+  private static final byte[] NO_BYTES = {};
+
+  /** The content, unless it is in pages. */
   private byte[] array;
+
+  private @Nullable PagedBuffer paged;
   private int length;
   private boolean changedInPlace;
 
-  /** Whether replies may hold the array, so that the next write must copy it. Not replicated. */
+  /** Whether replies or captures may hold the array, so that the next write must copy it. */
   private boolean shared;
 
-  /** Open captures that must be notified of overwrites, newest first. */
-  private @Nullable StringSnapshot captures;
-
-  /** In a draft, the changed blocks. The array is then read-only, and may end before the string. */
+  /** In a draft, the changed blocks. The content is then read-only, and may be shorter. */
   private @Nullable CopiedBlocks drafted;
 
   private @Nullable SavedBlocks checkpoint;
@@ -69,14 +79,34 @@ public final class StringValue implements Value {
     this.changedInPlace = changedInPlace;
   }
 
+  private StringValue(PagedBytes pages, boolean changedInPlace) {
+    this(NO_BYTES, pages.length(), changedInPlace);
+    paged = new PagedBuffer(pages);
+  }
+
   /** Wraps the bytes without copying. The caller must not modify them afterward. */
   public static StringValue of(byte[] bytes) {
     return new StringValue(bytes, bytes.length, false);
   }
 
+  /** Wraps the pages of a long string. */
+  public static StringValue of(PagedBytes pages) {
+    return new StringValue(pages, false);
+  }
+
   /** Creates a string marked as modified in place, to restore {@link #isChangedInPlace}. */
   public static StringValue changedInPlace(byte[] bytes) {
-    return new StringValue(bytes, bytes.length, true);
+    return bytes.length > PagedBytes.MAX_FLAT_BYTES
+        ? new StringValue(PagedBytes.copyOf(bytes, bytes.length), true)
+        : new StringValue(bytes, bytes.length, true);
+  }
+
+  /** Builds a string in its final layout: a long one page by page, and a short one at once. */
+  public static StringValue build(
+      int length, boolean changedInPlace, PagedBytes.PageSource source) {
+    return length > PagedBytes.MAX_FLAT_BYTES
+        ? new StringValue(PagedBytes.build(length, source), changedInPlace)
+        : new StringValue(source.page(0, length), length, changedInPlace);
   }
 
   /** Length in bytes. */
@@ -86,44 +116,70 @@ public final class StringValue implements Value {
 
   /** The byte at the given index, 0 to {@link #length} − 1. */
   public byte at(int index) {
-    return drafted == null ? array[index] : range(index, index + 1)[0];
+    if (drafted != null) {
+      return range(index, index + 1)[0];
+    }
+    return paged == null ? array[index] : paged.at(index);
+  }
+
+  /** Whether its bytes are the start of one array, which {@link #array} returns without a copy. */
+  boolean isFlat() {
+    return paged == null && drafted == null;
+  }
+
+  /** Whether it is long, but still wraps its caller's array. */
+  public boolean needsPages() {
+    return length > PagedBytes.MAX_FLAT_BYTES && isFlat();
   }
 
   /**
-   * The backing array, valid from 0 to {@link #length}. The caller must not modify it. A draft
-   * builds it on every call, so use {@link #at} or {@link #range} to read a part.
+   * The bytes in an array that is valid from 0 to {@link #length}, and that the caller must not
+   * modify. Every call copies a long string, so prefer {@link #forEachRun} or {@link #range}.
    */
   public byte[] array() {
-    return drafted == null ? array : range(0, length);
+    return isFlat() ? array : range(0, length);
   }
 
-  /** Whether it is a draft without an array of its own. */
-  boolean isDraft() {
-    return drafted != null;
+  /** Returns the pages of a long string, which never change; null for any other, or for a draft. */
+  public @Nullable PagedBytes pages() {
+    return paged == null || drafted != null ? null : paged.freeze();
   }
 
   /**
-   * Returns all bytes in an array that never changes and that the caller must not modify. A reply
-   * may hold it while the next command runs: a long string drops its spare capacity and is copied
-   * on the next write, so all reads until then share one array.
+   * Returns all bytes in an array that never changes and that the caller must not modify. This
+   * copies a string that has {@link #pages}. Any other long one drops its spare capacity and is
+   * copied on the next write, so all reads until then share one array.
    */
   public byte[] bytes() {
-    if (!changedInPlace) {
-      return array;
-    }
-    if (length < SHARED_LENGTH || drafted != null) {
+    if (!isFlat() || (changedInPlace && length < SHARED_LENGTH)) {
       return range(0, length);
     }
-    if (array.length > length) {
-      reallocate(length);
+    if (changedInPlace) {
+      if (array.length > length) {
+        reallocate(length);
+      }
+      shared = true;
     }
-    shared = true;
     return array;
+  }
+
+  /** Visits the bytes from {@code from} to {@code to}, exclusive, which a write may change. */
+  public void forEachRun(int from, int to, PagedBytes.RunVisitor visitor) {
+    if (drafted != null) {
+      for (int at = from; at < to; at += PagedBytes.PAGE_BYTES) {
+        byte[] part = range(at, at + Math.min(PagedBytes.PAGE_BYTES, to - at));
+        visitor.run(part, 0, part.length);
+      }
+    } else if (paged != null) {
+      paged.forEachRun(from, to, visitor);
+    } else {
+      visitor.run(array, from, to - from);
+    }
   }
 
   /** The bytes from {@code from} to {@code to}, exclusive, copied. */
   public byte[] range(int from, int to) {
-    byte[] range = arrayRange(from, to);
+    byte[] range = contentRange(from, to);
     if (drafted != null) {
       drafted.applyTo(range, from);
     }
@@ -132,16 +188,35 @@ public final class StringValue implements Value {
 
   /** Copies this many bytes at an offset to the start of a buffer. */
   public void read(int from, byte[] buffer, int count) {
-    if (drafted == null) {
-      System.arraycopy(array, from, buffer, 0, count);
-    } else {
-      System.arraycopy(range(from, from + count), 0, buffer, 0, count);
-    }
+    ByteBuffer target = ByteBuffer.wrap(buffer);
+    forEachRun(from, from + count, target::put);
   }
 
-  /** Bytes beyond the array are zero. */
-  private byte[] arrayRange(int from, int to) {
-    return from < array.length ? Arrays.copyOfRange(array, from, to) : new byte[to - from];
+  /** Whether it has exactly these bytes. */
+  public boolean contentEquals(byte[] other) {
+    if (other.length != length) {
+      return false;
+    }
+    int[] equalBytes = {0};
+    forEachRun(
+        0,
+        length,
+        (run, from, count) -> {
+          int at = equalBytes[0];
+          equalBytes[0] +=
+              Arrays.equals(run, from, from + count, other, at, at + count) ? count : 0;
+        });
+    return equalBytes[0] == length;
+  }
+
+  /** Bytes beyond the content are zero. */
+  private byte[] contentRange(int from, int to) {
+    if (paged == null) {
+      return from < array.length ? Arrays.copyOfRange(array, from, to) : new byte[to - from];
+    }
+    ByteSink range = new ByteSink(to - from);
+    paged.forEachRun(Math.min(from, paged.length()), Math.min(to, paged.length()), range::raw);
+    return range.array();
   }
 
   /** Whether it was ever modified in place, and so reports the encoding {@code raw}. */
@@ -162,7 +237,11 @@ public final class StringValue implements Value {
       return;
     }
     beforeOverwriting(offset, offset + bytes.length);
-    System.arraycopy(bytes, 0, array, offset, bytes.length);
+    if (paged == null) {
+      System.arraycopy(bytes, 0, array, offset, bytes.length);
+    } else {
+      paged.write(offset, bytes);
+    }
   }
 
   /** Sets one byte, growing with zeros where needed. */
@@ -173,45 +252,53 @@ public final class StringValue implements Value {
     }
     ensureLength(index + 1);
     beforeOverwriting(index, index + 1);
-    array[index] = value;
+    if (paged == null) {
+      array[index] = value;
+    } else {
+      paged.set(index, value);
+    }
   }
 
   private void beforeOverwriting(int from, int to) {
     if (checkpoint != null) {
       checkpoint.blocks.copy(from, Math.min(to, checkpoint.savedLength));
     }
-    if (captures != null) {
-      captures = captures.pruneFinished();
-      for (StringSnapshot capture = captures; capture != null; capture = capture.next()) {
-        capture.beforeOverwriting(from, to);
-      }
-    }
   }
 
   /** Grows with zeros to at least this length, and marks the string as changed in place. */
   public void ensureLength(int minLength) {
-    if (minLength > array.length && drafted == null) {
-      reallocate((int) Math.min(capacityFor(minLength), Integer.MAX_VALUE - 8));
+    int newLength = Math.max(length, minLength);
+    if (drafted == null) {
+      prepareContent(newLength);
+    }
+    changedInPlace = true;
+    length = newLength;
+  }
+
+  private void prepareContent(int newLength) {
+    if (paged == null && newLength > PagedBytes.MAX_FLAT_BYTES) {
+      paged = new PagedBuffer(PagedBytes.copyOf(array, length));
+      array = NO_BYTES;
+    }
+    if (paged != null) {
+      paged.resize(newLength);
+    } else if (newLength > array.length) {
+      reallocate((int) capacityFor(newLength));
     } else if (shared || !changedInPlace) { // a bare array may be in a reply too
       reallocate(array.length);
     }
-    changedInPlace = true;
-    length = Math.max(length, minLength);
   }
 
   private void reallocate(int capacity) {
-    for (StringSnapshot capture = captures; capture != null; capture = capture.next()) {
-      capture.detach();
-    }
-    captures = null; // they keep the old array, which is never modified again
     array = Arrays.copyOf(array, capacity);
     shared = false;
   }
 
   /**
-   * Whether a write that results in this length copies the string to a new array. The result
+   * Whether a write that results in this length is charged for a copy of the string. The result
    * depends only on the lengths, so that replicas agree. After a restore or a read of the whole
-   * string, there is one more copy than this method predicts, for which the node keeps heap free.
+   * string, there may be one more copy than this method predicts, for which the node keeps heap
+   * free.
    */
   public boolean reallocatesWhenGrownTo(long newLength) {
     return !changedInPlace || newLength > capacityFor(length);
@@ -225,20 +312,22 @@ public final class StringValue implements Value {
   }
 
   @Override
+  @SuppressWarnings("ReferenceEquality") // a write replaces the array
   public ElementChunks capture() {
-    if (captures != null) {
-      captures = captures.pruneFinished();
+    if (paged != null && drafted == null) {
+      return new StringSnapshot(of(paged.freeze()), paged.trackCopiedBytes());
     }
-    StringSnapshot capture = new StringSnapshot(array(), length, changedInPlace ? captures : null);
-    if (changedInPlace) {
-      captures = capture;
-    }
-    return capture;
+    byte[] captured = bytes();
+    return new StringSnapshot(of(captured), () -> array == captured ? 0 : captured.length);
   }
 
   @Override
   public void emit(ElementVisitor visitor) {
-    visitor.element(array(), 0, length);
+    if (isFlat()) {
+      visitor.element(array, 0, length);
+    } else {
+      forEachRun(0, length, visitor::stringChunk);
+    }
   }
 
   @Override
@@ -263,7 +352,17 @@ public final class StringValue implements Value {
 
   @Override
   public StringValue copy() {
-    return changedInPlace ? changedInPlace(range(0, length)) : of(array);
+    PagedBytes pages = pages();
+    if (pages != null) {
+      return new StringValue(pages, changedInPlace);
+    }
+    return changedInPlace ? build(length, true, (at, count) -> range(at, at + count)) : of(array);
+  }
+
+  /** Returns the same content, shared, as a string that was never modified in place. */
+  public StringValue asBare() {
+    PagedBytes pages = pages();
+    return pages == null ? of(bytes()) : of(pages);
   }
 
   @Override
@@ -272,7 +371,8 @@ public final class StringValue implements Value {
       return copy();
     }
     StringValue draft = new StringValue(array, length, true);
-    draft.drafted = new CopiedBlocks(at -> draft.arrayRange(at, at + CopiedBlocks.BLOCK_BYTES));
+    draft.paged = paged;
+    draft.drafted = new CopiedBlocks(at -> draft.contentRange(at, at + CopiedBlocks.BLOCK_BYTES));
     return draft;
   }
 
@@ -312,24 +412,24 @@ public final class StringValue implements Value {
   }
 
   private void truncate(int newLength) {
-    if (shared || array.length > capacityFor(newLength)) {
-      reallocate((int) capacityFor(newLength));
+    if (paged != null && newLength > PagedBytes.MAX_FLAT_BYTES) {
+      paged.resize(newLength);
+    } else if (paged != null || shared || array.length > capacityFor(newLength)) {
+      array = range(0, newLength);
+      paged = null;
+      shared = false;
+    } else {
+      Arrays.fill(array, newLength, length, (byte) 0);
     }
-    int end = Math.min(length, array.length);
-    beforeOverwriting(newLength, end);
-    Arrays.fill(array, newLength, end, (byte) 0);
     length = newLength;
   }
 
   @Override
   public String encoding() {
-    if (changedInPlace) {
+    if (changedInPlace || length > EMBEDDED_LENGTH) {
       return "raw";
     }
-    if (Integers.isStrict(bytes())) {
-      return "int";
-    }
-    return length <= EMBEDDED_LENGTH ? "embstr" : "raw";
+    return Integers.isStrict(array) ? "int" : "embstr";
   }
 
   @Override

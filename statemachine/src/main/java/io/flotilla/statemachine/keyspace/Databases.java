@@ -88,6 +88,14 @@ public final class Databases {
     shared.copies.endCommand();
   }
 
+  /** Ends a log entry: the long strings that it stored move to pages. */
+  public void endEntry() {
+    if (shared.hasUnpagedKeys) {
+      shared.hasUnpagedKeys = false;
+      all().forEach(Keyspace::moveStringsToPages);
+    }
+  }
+
   /** Sets whether small keys are counted at their packed size, which needs a feature level. */
   public void countPackedSizes(boolean on) {
     if (on != shared.countsPackedSizes) {

@@ -65,6 +65,11 @@ final class KeyEntry {
         : unpacked.value().bytesUpTo(limit);
   }
 
+  /** Null for a packed key. */
+  @Nullable UnpackedKey unpacked() {
+    return unpacked;
+  }
+
   /** Whether storing this value would keep the stored object. */
   boolean holds(Value value) {
     return unpacked != null && unpacked.holds(value);

@@ -67,6 +67,7 @@ public final class Keyspace {
 
   private final SipHash hash;
   private final SharedKeyspaceState shared;
+  private final UnpagedKeys unpaged = new UnpagedKeys();
   private final AccessStats accessStats;
   private boolean allocated;
   private @Nullable SlotTable[] tables = NO_TABLES;
@@ -518,6 +519,11 @@ public final class Keyspace {
     }
   }
 
+  /** See {@link UnpagedKeys}. */
+  void moveStringsToPages() {
+    unpaged.moveToPages(key -> find(key) instanceof KeyEntry entry ? entry.unpacked() : null);
+  }
+
   private void store(byte[] key, @Nullable KeyEntry entry, Value value) {
     if (entry == null) {
       insert(key, value, Expirable.NEVER);
@@ -554,6 +560,7 @@ public final class Keyspace {
     int accessBits = entry.accessBits();
     reportStored(key, entry); // for its old type
     entry.store(key, value, words, shared.pagePool);
+    shared.hasUnpagedKeys |= unpaged.stored(key, value);
     entry.accessBits(accessBits);
     entry.version(version);
     long grown = entry.bytes() - oldBytes;
@@ -1140,6 +1147,7 @@ public final class Keyspace {
     }
     KeyEntry entry = range.insert(position, locatedHash);
     entry.store(key, value, KeyspaceBytes.words(key, value), shared.pagePool);
+    shared.hasUnpagedKeys |= unpaged.stored(key, value);
     entry.version(shared.version);
     accessStats.created(entry, key);
     schedule(key, entry, Expirable.NEVER, expiresAtMillis);
@@ -1178,6 +1186,7 @@ public final class Keyspace {
       shared.tombstones.add(database, locatedHash, versionOf(entry));
     }
     shared.copies.superseded(this, key);
+    unpaged.removed(key);
     walks.removed(entry);
     bytes.add(table, -entry.bytes(), -entry.savedBytes());
     sizes.add(table, entry.sizeClass(), -1);

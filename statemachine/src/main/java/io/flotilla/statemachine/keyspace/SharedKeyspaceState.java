@@ -38,6 +38,7 @@ final class SharedKeyspaceState {
 
   boolean countsPackedSizes;
   boolean exactWatch;
+  boolean hasUnpagedKeys;
   boolean writing;
   long now;
   long replicatedTime;

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 
@@ -7,7 +8,7 @@ import io.flotilla.statemachine.datatypes.Value;
 final class UnpackedKey {
   final byte[] key;
 
-  /** The value, or just the array of a string that was never modified in place. */
+  /** The value, or just the array or the pages of a string that was never modified in place. */
   private Object stored;
 
   long version;
@@ -26,7 +27,10 @@ final class UnpackedKey {
   }
 
   Value value() {
-    return stored instanceof byte[] bytes ? StringValue.of(bytes) : (Value) stored;
+    if (stored instanceof byte[] bytes) {
+      return StringValue.of(bytes);
+    }
+    return stored instanceof PagedBytes pages ? StringValue.of(pages) : (Value) stored;
   }
 
   void value(Value value) {
@@ -40,8 +44,10 @@ final class UnpackedKey {
   }
 
   private static Object bare(Value value) {
-    return value instanceof StringValue string && !string.isChangedInPlace()
-        ? string.bytes()
-        : value;
+    if (value instanceof StringValue string && !string.isChangedInPlace()) {
+      PagedBytes pages = string.pages();
+      return pages == null ? string.bytes() : pages;
+    }
+    return value;
   }
 }

@@ -25,6 +25,7 @@ import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.SharingWriter;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.DatabaseArguments;
@@ -361,23 +362,9 @@ public final class EntryCodec {
 
   /** Encodes an item to be sent in chunks. Long arguments are not copied. */
   public static ByteString pack(BatchItem item) {
-    List<ByteString> parts = new ArrayList<>();
-    ByteSink sink = new ByteSink(UNCOPIED_BYTES);
-    encodeItem(
-        item,
-        sink,
-        argument -> {
-          sink.varint(argument.length);
-          if (sink.size() + argument.length < UNCOPIED_BYTES) {
-            sink.raw(argument, 0, argument.length);
-          } else {
-            parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
-            parts.add(UnsafeByteOperations.unsafeWrap(argument));
-            sink.clear();
-          }
-        });
-    parts.add(UnsafeByteOperations.unsafeWrap(sink.toByteArray()));
-    return ByteString.copyFrom(parts);
+    SharingWriter writer = new SharingWriter(UNCOPIED_BYTES);
+    encodeItem(item, writer.sink(), writer);
+    return ByteString.copyFrom(writer.finish());
   }
 
   /** Decodes an item from its reassembled chunks. */

@@ -1,15 +1,16 @@
 package io.flotilla.statemachine.log;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.BlockWriter;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
-import java.util.function.Consumer;
 
 /**
  * Encodes a {@link Reply} for the link to its origin, which chooses the client's protocol, and for
@@ -48,16 +49,17 @@ public final class ReplyCodec {
 
   private ReplyCodec() {}
 
-  /**
-   * Writes a reply.
-   *
-   * @param blocks writes bytes with their length, like {@link ByteSink#block}
-   */
-  public static void encode(Reply reply, ByteSink sink, Consumer<byte[]> blocks) {
+  /** Writes a reply. */
+  public static void encode(Reply reply, ByteSink sink, BlockWriter blocks) {
     switch (reply) {
       case Reply.Bulk bulk -> {
         sink.u8(BULK);
-        blocks.accept(bulk.bytes());
+        PagedBytes pages = bulk.pages();
+        if (pages == null) {
+          blocks.accept(bulk.bytes());
+        } else {
+          blocks.acceptPages(pages, sink);
+        }
       }
       case Reply.Simple simple when simple.equals(Reply.OK) -> sink.u8(OK);
       case Reply.Simple simple -> sink.u8(SIMPLE).block(Ascii.bytes(simple.text()));
@@ -105,7 +107,7 @@ public final class ReplyCodec {
   }
 
   private static void encodeAll(
-      int tag, List<? extends Reply> elements, ByteSink sink, Consumer<byte[]> blocks) {
+      int tag, List<? extends Reply> elements, ByteSink sink, BlockWriter blocks) {
     sink.u8(tag).varint(elements.size());
     for (Reply element : elements) {
       encode(element, sink, blocks);

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import java.nio.ByteBuffer;
@@ -12,6 +13,7 @@ import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -43,27 +45,46 @@ public final class DumpPayload {
    */
   public static byte[] of(
       Value value, boolean packsIntegers, ListpackDialect dialect, LongConsumer beforeChunk) {
-    List<byte[]> chunks = new ArrayList<>();
-    RdbWriter writer =
-        new RdbWriter(
-            new ByteSink(256),
-            (bytes, from, length) -> {
-              beforeChunk.accept(length);
-              chunks.add(Arrays.copyOfRange(bytes, from, from + length));
-            });
+    Chunks chunks = new Chunks(beforeChunk);
+    RdbWriter writer = new RdbWriter(new ByteSink(256), chunks);
     writer.packsIntegers = packsIntegers;
     writer.dialect = dialect;
     writer.write(value);
     writer.littleEndian(dialect.version(value).number, VERSION_BYTES);
     writer.flush();
-    long length = 0;
-    for (byte[] chunk : chunks) {
-      length += chunk.length;
-    }
+    int length = Math.toIntExact(chunks.length);
     ByteBuffer payload =
-        ByteBuffer.allocate(Math.toIntExact(length + Long.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
-    chunks.forEach(payload::put);
-    return payload.putLong(Crc64.update(0, payload.array(), 0, (int) length)).array();
+        ByteBuffer.allocate(Math.addExact(length, Long.BYTES)).order(ByteOrder.LITTLE_ENDIAN);
+    chunks.writers.forEach(each -> each.accept(payload));
+    return payload.putLong(Crc64.update(0, payload.array(), 0, length)).array();
+  }
+
+  /**
+   * The chunks of a payload. A long string is one chunk, whatever its layout, and is not copied.
+   */
+  private static final class Chunks implements RdbSink {
+    final List<Consumer<ByteBuffer>> writers = new ArrayList<>();
+    final LongConsumer beforeChunk;
+    long length;
+
+    Chunks(LongConsumer beforeChunk) {
+      this.beforeChunk = beforeChunk;
+    }
+
+    @Override
+    public void write(byte[] bytes, int from, int count) {
+      beforeChunk.accept(count);
+      length += count;
+      byte[] copy = Arrays.copyOfRange(bytes, from, from + count);
+      writers.add(payload -> payload.put(copy));
+    }
+
+    @Override
+    public void write(StringValue string) {
+      beforeChunk.accept(string.length());
+      length += string.length();
+      writers.add(payload -> string.forEachRun(0, string.length(), payload::put));
+    }
   }
 
   /**

@@ -133,6 +133,11 @@ final class RdbWriter {
 
   private void content(Value value, int type) {
     switch (value) {
+      case StringValue string when output != null && string.length() >= SPILL_BYTES -> {
+        length(string.length());
+        flush();
+        output.write(string);
+      }
       case StringValue string -> string(string.array(), string.length());
       case ListValue list -> writeCounted(list, to -> to.nodes(list));
       case SetValue set -> {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.reply;
 
 import io.flotilla.statemachine.bytes.Doubles;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -72,9 +73,53 @@ public sealed interface Reply {
   /** A signed 64-bit integer. */
   record Int(long value) implements Reply {}
 
-  /** A binary-safe string. */
-  @SuppressWarnings("ArrayRecordComponent") // compared by identity on purpose: never used as a key
-  record Bulk(byte[] bytes) implements Reply {}
+  /** A binary-safe string: an array, or the pages of a long stored string. Compared by identity. */
+  final class Bulk implements Reply {
+    private final byte[] array;
+    private final @Nullable PagedBytes pages;
+
+    /** Wraps these bytes without copying. */
+    public Bulk(byte[] bytes) {
+      this.array = bytes;
+      this.pages = null;
+    }
+
+    /** Wraps these pages without copying. */
+    public Bulk(PagedBytes pages) {
+      this.array = EMPTY_BULK.array;
+      this.pages = pages;
+    }
+
+    public int length() {
+      return pages == null ? array.length : pages.length();
+    }
+
+    /** Null unless the string is in pages. */
+    public @Nullable PagedBytes pages() {
+      return pages;
+    }
+
+    /** The string in one array. Every call copies a string that has {@link #pages}. */
+    public byte[] bytes() {
+      return pages == null ? array : pages.toArray();
+    }
+
+    @Override
+    @SuppressWarnings("ReferenceEquality") // never used as a key
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Bulk bulk && array == bulk.array && pages == bulk.pages;
+    }
+
+    @Override
+    public int hashCode() {
+      return length();
+    }
+
+    @Override
+    public String toString() {
+      return "Bulk[length=" + length() + "]";
+    }
+  }
 
   /** A missing value. */
   record Nil() implements Reply {}

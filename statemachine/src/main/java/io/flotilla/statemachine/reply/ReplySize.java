@@ -16,7 +16,7 @@ public final class ReplySize {
   public static long of(Reply reply) {
     return ELEMENT_BYTES
         + switch (reply) {
-          case Reply.Bulk bulk -> bulk.bytes().length;
+          case Reply.Bulk bulk -> bulk.length();
           case Reply.Simple simple -> simple.text().length();
           case Reply.Error error -> error.text().length();
           case Reply.Array array -> of(array.elements());
@@ -57,9 +57,7 @@ public final class ReplySize {
     for (Reply element : elements) {
       // Most elements are strings, and the recursive call is not inlined.
       bytes +=
-          element instanceof Reply.Bulk bulk
-              ? ELEMENT_BYTES + (long) bulk.bytes().length
-              : of(element);
+          element instanceof Reply.Bulk bulk ? ELEMENT_BYTES + (long) bulk.length() : of(element);
     }
     return bytes;
   }

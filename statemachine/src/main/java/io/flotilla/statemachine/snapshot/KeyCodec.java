@@ -50,7 +50,7 @@ final class KeyCodec {
     int length = source.count(1);
     if (!to.readString(database, key, expiresAt, length, source)) {
       to.growing(length);
-      to.largeKey(database, key, ValueCodec.string(tag, source.raw(length)), expiresAt, version);
+      to.largeKey(database, key, ValueCodec.string(tag, length, source), expiresAt, version);
     }
   }
 

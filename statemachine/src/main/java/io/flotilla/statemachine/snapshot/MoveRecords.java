@@ -116,7 +116,7 @@ public final class MoveRecords {
     into.restore(key, value, expiresAt, version);
   }
 
-  /** Writes into the string's final array, so that the destination never holds it twice. */
+  /** Writes into the string's final pages, so that the destination never holds it twice. */
   private static void stringPart(ByteSource source, Keyspace into, long version) {
     byte[] key = source.block();
     long expiresAt = source.varint() + Expirable.NEVER;
@@ -126,11 +126,11 @@ public final class MoveRecords {
     int length = Math.toIntExact(source.varint());
     StringValue string =
         offset == 0
-            ? StringValue.changedInPlace(new byte[length])
+            ? StringValue.build(length, true, (at, count) -> new byte[count])
             : (StringValue) requireNonNull(into.take(key));
     string.write(offset, part);
     boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
-    into.restore(key, becomesBare ? StringValue.of(string.bytes()) : string, expiresAt, version);
+    into.restore(key, becomesBare ? string.asBare() : string, expiresAt, version);
   }
 
   private static byte[][] arguments(ByteSource source) {

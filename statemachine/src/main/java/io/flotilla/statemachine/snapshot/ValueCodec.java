@@ -141,8 +141,8 @@ final class ValueCodec {
     return code == Tag.STRING.code || code == Tag.STRING_CHANGED_IN_PLACE.code;
   }
 
-  static StringValue string(int code, byte[] bytes) {
-    return code == Tag.STRING.code ? StringValue.of(bytes) : StringValue.changedInPlace(bytes);
+  static StringValue string(int code, int length, ByteSource content) {
+    return StringValue.build(length, code != Tag.STRING.code, (at, count) -> content.raw(count));
   }
 
   static Value decode(ByteSource source, SipHash hash) {
@@ -157,7 +157,7 @@ final class ValueCodec {
     }
     Tag tag = Tag.of(code);
     return switch (tag) {
-      case STRING, STRING_CHANGED_IN_PLACE -> string(code, source.block());
+      case STRING, STRING_CHANGED_IN_PLACE -> string(code, source.count(1), source);
       case HASH_SMALL -> smallHash(elements(source, 2L * source.count(2)), hash);
       case HASH_LARGE -> {
         HashValue value = HashValue.restoring(hash, true);

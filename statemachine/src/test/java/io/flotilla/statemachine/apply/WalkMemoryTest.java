@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
@@ -46,7 +47,7 @@ final class WalkMemoryTest {
           'SET',k,v; 'SETRANGE',k,0,'x'
           'SET',k,v; 'DEL',k) redis.call('SET',k..'new',v
           'SETRANGE',k,1,v; 'SETRANGE',k,1,v
-          'SETRANGE',k,1,v; 'APPEND',k,v
+          'SETRANGE',k,1,v; 'APPEND',k,v) redis.call('SETRANGE',k,0,v
           'HSET',k,'f',v; 'HSET',k,'f',v
           'HSET','{b}',k,v; 'HSET','{b}',k,v
           'RPUSH','{b}',v; 'LPOP','{b}') redis.call('RPUSH','{b}',v
@@ -93,7 +94,7 @@ final class WalkMemoryTest {
   @ParameterizedTest
   @ValueSource(strings = {"DBSIZE", "FLUSHALL"})
   void checkReleasesOldValues(String beforeOverwriting) {
-    List<WeakReference<byte[]>> old = setValues();
+    List<WeakReference<PagedBytes>> old = setValues();
     shard.apply(new LogEntry.Check(0, 1));
     assertThat(reachable(old)).isEqualTo(VALUES);
 
@@ -107,7 +108,7 @@ final class WalkMemoryTest {
   @Test
   void exportReleasesOldValuesAndCompletes() {
     PlainShard destination = new PlainShard(8192, HashSlot.COUNT - 1);
-    List<WeakReference<byte[]>> old = setValues();
+    List<WeakReference<PagedBytes>> old = setValues();
     shard.run(0, "SET b small");
     shard.run(0, "SETRANGE {b}unchanged 500000 x");
     SlotExport export = shard.machine.moves().beginExport(1, MOVING);
@@ -150,15 +151,15 @@ final class WalkMemoryTest {
     return restored;
   }
 
-  /** Returns references to the arrays that the shard stores. */
-  private List<WeakReference<byte[]>> setValues() {
+  /** Returns references to the pages that the shard stores. */
+  private List<WeakReference<PagedBytes>> setValues() {
     callForEachValue(0, "'SET',k,v..i", 'a');
     return IntStream.rangeClosed(1, VALUES)
-        .mapToObj(i -> new WeakReference<>(((Reply.Bulk) shard.read(0, "GET {b}" + i)).bytes()))
+        .mapToObj(i -> new WeakReference<>(((Reply.Bulk) shard.read(0, "GET {b}" + i)).pages()))
         .toList();
   }
 
-  private static long reachable(List<WeakReference<byte[]>> references) {
+  private static long reachable(List<WeakReference<PagedBytes>> references) {
     System.gc();
     return references.stream().filter(reference -> !reference.refersTo(null)).count();
   }

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Function;
+import java.util.stream.Stream;
 
 /** Describes keys through commands, without what a replica may store differently. */
 public final class KeyContents {
@@ -96,7 +97,8 @@ public final class KeyContents {
   }
 
   private Reply call(String... arguments) {
-    return Notation.resp2(server.apply(RespCommands.argv((Object[]) arguments)));
+    return Notation.resp2(
+        server.apply(Stream.of(arguments).map(Ascii::bytes).toArray(byte[][]::new)));
   }
 
   private static List<? extends Reply> elements(Reply reply) {

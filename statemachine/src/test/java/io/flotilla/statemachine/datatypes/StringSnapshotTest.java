@@ -2,6 +2,7 @@ package io.flotilla.statemachine.datatypes;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import java.io.ByteArrayOutputStream;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -98,6 +99,61 @@ class StringSnapshotTest {
       assertThat(one.emitted.toByteArray()).isEqualTo(one.expected);
     }
     assertThat(value.bytes()).isEqualTo(model);
+  }
+
+  @Property(tries = 200)
+  void rollbacksDraftsAndCopiesKeepTheirContent(@ForAll long seed) {
+    Random random = new Random(seed);
+    StringValue value = StringValue.changedInPlace(new byte[0]);
+    byte[] model = {};
+    for (int step = 0; step < 12; step++) {
+      StringValue copy = value.copy();
+      byte[] before = model;
+      switch (random.nextInt(3)) {
+        case 0 -> model = writeRandomly(random, value, model);
+        case 1 -> {
+          Checkpoint checkpoint = value.checkpoint();
+          var unused = writeRandomly(random, value, model);
+          value = (StringValue) checkpoint.rollBack();
+        }
+        default -> {
+          StringValue draft = value.draft();
+          byte[] drafted = writeRandomly(random, draft, model);
+          assertThat(draft.copy().contentEquals(drafted)).isTrue();
+        }
+      }
+      assertThat(Arrays.equals(value.bytes(), model)).isTrue();
+      assertThat(Arrays.equals(copy.bytes(), before)).isTrue();
+    }
+  }
+
+  /** Writes around the ends of pages, and returns the expected content. */
+  private static byte[] writeRandomly(Random random, StringValue value, byte[] before) {
+    byte[] model = before;
+    for (int left = 1 + random.nextInt(3); left > 0; left--) {
+      int pages = random.nextInt(before.length / PagedBytes.PAGE_BYTES + 4);
+      int offset = Math.max(0, pages * PagedBytes.PAGE_BYTES + random.nextInt(-3, 3));
+      byte[] bytes = new byte[random.nextInt(random.nextInt(5) == 0 ? 20_000 : 4)];
+      random.nextBytes(bytes);
+      value.write(offset, bytes);
+      model = Arrays.copyOf(model, Math.max(model.length, offset + bytes.length));
+      System.arraycopy(bytes, 0, model, offset, bytes.length);
+      if (random.nextBoolean()) {
+        value.capture().close();
+      }
+      assertThat(value.contentEquals(model)).isTrue();
+    }
+    return model;
+  }
+
+  @Test
+  void writeCopiesOnlyItsPageForACapture() {
+    StringValue value = StringValue.changedInPlace(new byte[1 << 20]);
+    ElementChunks chunks = value.capture();
+    value.set(100_000, (byte) 1);
+    value.set(100_001, (byte) 1);
+
+    assertThat(chunks.unsharedBytes()).isEqualTo(PagedBytes.PAGE_BYTES);
   }
 
   @Test

@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -23,9 +24,6 @@ import java.util.List;
 
 /** BITOP: combines strings bitwise. Shorter strings are padded with zeros. */
 final class BitOpCommand {
-  /** ONE processes this many bytes of all sources at a time, which bounds its temporary memory. */
-  private static final int BLOCK_BYTES = 4096;
-
   static List<CommandSpec> specs() {
     return List.of(
         write(
@@ -95,34 +93,78 @@ final class BitOpCommand {
           case DIFF, DIFF1, ANDOR, ONE -> 2 * sourceBytes;
         };
     context.meter().work(combined / BitmapCommands.BYTES_PER_STEP);
-    byte[] result = compute(operation, sources, longest);
-    context.put(target, StringValue.changedInPlace(result), NotificationClass.STRING, "set");
+    StringValue result =
+        StringValue.build(longest, true, new Computation(operation, sources, longest));
+    context.put(target, result, NotificationClass.STRING, "set");
     return Reply.integer(longest);
   }
 
-  private static byte[] compute(Operation operation, List<StringValue> sources, int length) {
-    if (operation == Operation.ONE) {
-      return bitsOfExactlyOne(sources, length);
+  /** Computes the result page by page, which bounds its temporary memory. */
+  private static final class Computation implements PagedBytes.PageSource {
+    private final Operation operation;
+    private final StringValue first;
+
+    /** The further sources, without those that have ended unless the operation is AND. */
+    private final List<StringValue> others;
+
+    private final byte[] buffer;
+
+    Computation(Operation operation, List<StringValue> sources, int length) {
+      this.operation = operation;
+      this.first = sources.getFirst();
+      this.others = new ArrayList<>(sources.subList(1, sources.size()));
+      this.buffer = new byte[Math.min(length, PagedBytes.MAX_FLAT_BYTES)];
     }
-    StringValue first = sources.getFirst();
-    List<StringValue> others = sources.subList(1, sources.size());
-    byte[] result = new byte[length];
-    if (operation.comparesFirstWithOthers()) {
-      others.forEach(other -> combine(Operation.OR, result, other));
-      combine(operation, result, first);
-    } else if (operation == Operation.NOT) {
-      combine(operation, result, first);
-    } else {
-      System.arraycopy(first.array(), 0, result, 0, first.length());
-      others.forEach(other -> combine(operation, result, other));
+
+    @Override
+    public byte[] page(int offset, int length) {
+      if (operation != Operation.AND) {
+        others.removeIf(source -> source.length() <= offset);
+      }
+      byte[] result = new byte[length];
+      if (operation.comparesFirstWithOthers()) {
+        others.forEach(other -> add(Operation.OR, result, other, offset));
+        add(operation, result, first, offset);
+      } else if (operation == Operation.ONE) {
+        bitsOfExactlyOne(result, offset);
+      } else {
+        add(operation == Operation.NOT ? operation : Operation.OR, result, first, offset);
+        others.forEach(other -> add(operation, result, other, offset));
+      }
+      return result;
     }
-    return result;
+
+    private void add(Operation step, byte[] result, StringValue source, int offset) {
+      combine(step, result, buffer, read(source, offset, result.length));
+    }
+
+    private void bitsOfExactlyOne(byte[] result, int offset) {
+      add(Operation.OR, result, first, offset);
+      byte[] seen = result.clone();
+      for (StringValue source : others) {
+        int count = read(source, offset, result.length);
+        for (int i = 0; i < count; i++) {
+          byte bits = buffer[i];
+          result[i] = (byte) ((result[i] & ~bits) | (bits & ~seen[i]));
+          seen[i] |= bits;
+        }
+      }
+    }
+
+    /** Copies a part of a source to the buffer, and returns how many of its bytes exist. */
+    private int read(StringValue source, int offset, int length) {
+      int count = Math.clamp(source.length() - offset, 0, length);
+      if (count > 0) {
+        source.read(offset, buffer, count);
+      }
+      return count;
+    }
   }
 
-  /** For DIFF, DIFF1 and ANDOR, the source is the first, and the result the OR of the others. */
-  private static void combine(Operation operation, byte[] result, StringValue source) {
-    byte[] bytes = source.array();
-    int length = source.length();
+  /**
+   * For DIFF, DIFF1 and ANDOR, the bytes are the first source, and the result the OR of the others.
+   */
+  private static void combine(Operation operation, byte[] result, byte[] bytes, int length) {
     switch (operation) {
       case AND, ANDOR -> {
         for (int i = 0; i < length; i++) {
@@ -158,28 +200,6 @@ final class BitOpCommand {
       }
       case ONE -> throw new AssertionError("ONE depends on all sources at once");
     }
-  }
-
-  private static byte[] bitsOfExactlyOne(List<StringValue> sources, int length) {
-    byte[] result = new byte[length];
-    byte[] seen = new byte[Math.min(length, BLOCK_BYTES)];
-    byte[] bytes = new byte[seen.length];
-    List<StringValue> unfinished = new ArrayList<>(sources);
-    for (int block = 0; block < length; block += BLOCK_BYTES) {
-      int from = block;
-      unfinished.removeIf(source -> source.length() <= from);
-      Arrays.fill(seen, (byte) 0);
-      for (StringValue source : unfinished) {
-        int count = Math.min(BLOCK_BYTES, source.length() - from);
-        source.read(from, bytes, count);
-        for (int i = 0; i < count; i++) {
-          byte bits = bytes[i];
-          result[from + i] = (byte) ((result[from + i] & ~bits) | (bits & ~seen[i]));
-          seen[i] |= bits;
-        }
-      }
-    }
-    return result;
   }
 
   private static Operation operation(Arguments arguments, int featureLevel) {

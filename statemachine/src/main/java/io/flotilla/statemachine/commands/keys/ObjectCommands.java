@@ -164,7 +164,7 @@ final class ObjectCommands {
   }
 
   private static boolean isSharedInteger(StringValue string) {
-    if (string.isChangedInPlace() || !Integers.isStrict(string.bytes())) {
+    if (!string.encoding().equals("int")) {
       return false;
     }
     long number = Integers.parseStrict(string.bytes());

@@ -90,7 +90,7 @@ final class MultiKeyStringCommands {
     }
     List<Reply> values = new ArrayList<>(strings.length);
     for (StringValue string : strings) {
-      values.add(string == null ? Reply.NIL : Reply.bulk(string.bytes()));
+      values.add(string == null ? Reply.NIL : StringGetCommands.reply(string));
     }
     return Reply.array(values);
   }

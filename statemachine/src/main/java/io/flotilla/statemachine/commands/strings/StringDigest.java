@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.commands.strings;
 
+import com.dynatrace.hash4j.hashing.HashStream64;
 import com.dynatrace.hash4j.hashing.Hasher64;
 import com.dynatrace.hash4j.hashing.Hashing;
 import io.flotilla.statemachine.command.Meter;
@@ -19,6 +20,8 @@ final class StringDigest {
   /** Computes the digest, in lowercase, and charges the work. */
   static String of(Meter meter, StringValue string) {
     meter.worked(string.length() / HASHED_BYTES_PER_STEP);
-    return HexFormat.of().toHexDigits(XXH3.hashBytesToLong(string.array(), 0, string.length()));
+    HashStream64 hash = XXH3.hashStream();
+    string.forEachRun(0, string.length(), hash::putBytes);
+    return HexFormat.of().toHexDigits(hash.getAsLong());
   }
 }

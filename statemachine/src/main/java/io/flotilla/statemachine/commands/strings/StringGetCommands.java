@@ -9,6 +9,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.Meter;
@@ -78,10 +79,16 @@ final class StringGetCommands {
     } else {
       meter.valueReply(value.length());
     }
-    return meter.isReplyNeeded() ? Reply.bulk(value.bytes()) : Reply.NIL;
+    return meter.isReplyNeeded() ? reply(value) : Reply.NIL;
   }
 
-  /** Whether a reply holds the keyspace's own array. */
+  /** Returns a whole string as a reply that is already charged. */
+  static Reply reply(StringValue value) {
+    PagedBytes pages = value.pages();
+    return pages == null ? Reply.bulk(value.bytes()) : new Reply.Bulk(pages);
+  }
+
+  /** Whether a reply is charged as sharing the keyspace's own bytes. */
   static boolean isShared(StringValue value) {
     return value.length() > COPIED_LENGTH && !value.isChangedInPlace();
   }

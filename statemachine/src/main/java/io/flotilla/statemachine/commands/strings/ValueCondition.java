@@ -6,7 +6,6 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -50,8 +49,7 @@ enum ValueCondition {
 
   private boolean isEqual(Meter meter, StringValue string, byte[] operand) {
     if (!byDigest) {
-      return string.length() == operand.length
-          && Arrays.equals(string.array(), 0, operand.length, operand, 0, operand.length);
+      return string.contentEquals(operand);
     }
     if (operand.length != StringDigest.LENGTH) {
       throw new CommandException(DIGEST_LENGTH);

@@ -57,7 +57,10 @@ final class ReplyConverter {
         yield table;
       }
       case Reply.Int integer -> Values.box((double) integer.value());
-      case Reply.Bulk bulk -> text(budget, bulk.bytes());
+      case Reply.Bulk bulk -> {
+        chargeText(budget, bulk.length()); // before pages are copied
+        yield LuaString.of(bulk.bytes());
+      }
       case Reply.Nil nil -> resp3 ? null : Boolean.FALSE;
       case Reply.NilArray nil -> resp3 ? null : Boolean.FALSE;
       case Reply.Array array -> array(array.elements(), budget, protocol);
@@ -104,9 +107,13 @@ final class ReplyConverter {
   }
 
   private static LuaString text(Budget budget, byte[] bytes) {
-    budget.chargeStepsForBytes(bytes.length); // the command may have copied them
-    budget.chargeLibraryBytes(LuaString.OVERHEAD_BYTES + bytes.length);
+    chargeText(budget, bytes.length);
     return LuaString.of(bytes);
+  }
+
+  private static void chargeText(Budget budget, int length) {
+    budget.chargeStepsForBytes(length); // they may be copied
+    budget.chargeLibraryBytes(LuaString.OVERHEAD_BYTES + length);
   }
 
   private static LuaString text(Budget budget, String latin) {
