@@ -150,13 +150,15 @@ final class KeyEntry {
   /**
    * Stores a value and its counted size, packed if it fits. The version and the access bits are
    * undefined until the caller sets them.
+   *
+   * @param upcomingBytes the length of the range's records that are known to follow
    */
-  void store(byte[] key, Value value, int words, PagePool pool) {
+  void store(byte[] key, Value value, int words, int upcomingBytes, PagePool pool) {
     PackedValue packed = PackedValue.of(value);
     if (packed != null && PackedRecord.fits(key, packed, words)) {
       int length = PackedRecord.lengthOf(key, packed);
       if (unpacked != null || page.length == 0 || length != PackedRecord.length(page, at)) {
-        range.resizeRecord(position, length, pool);
+        range.resizeRecord(position, length, upcomingBytes, pool);
         locate();
       }
       PackedRecord.write(page, at, key, packed, words);

@@ -123,6 +123,15 @@ final class KeyRange implements Expirable {
     return i;
   }
 
+  /** Like {@link #firstCandidate}, for a hash that does not sort before this position. */
+  int nextCandidate(int from, long hash) {
+    int i = from;
+    while (i < size && index[i] >>> HASH_SHIFT < hash >>> HASH_SHIFT) {
+      i++;
+    }
+    return i;
+  }
+
   /** Whether there is a key at this position that may have this hash. */
   boolean isCandidate(int position, long hash) {
     return position < size && (index[position] ^ hash) >>> HASH_SHIFT == 0;
@@ -168,8 +177,19 @@ final class KeyRange implements Expirable {
     shrink(pool);
   }
 
-  /** Gives a key a record of this length, which the caller must write at once. */
-  void resizeRecord(int position, int length, PagePool pool) {
+  /** Makes room in the index for this many more keys. */
+  void reserve(int keys) {
+    if (size + keys > index.length) {
+      setCapacity(capacityFor(size + keys));
+    }
+  }
+
+  /**
+   * Gives a key a record of this length, which the caller must write at once.
+   *
+   * @param upcomingBytes the length of the records that are known to follow
+   */
+  void resizeRecord(int position, int length, int upcomingBytes, PagePool pool) {
     int surplus = recordLength(position) - length;
     if (surplus > 0) {
       pages.free(address(position) + length, surplus);
@@ -180,10 +200,10 @@ final class KeyRange implements Expirable {
       setAddress(position, NO_ADDRESS);
     }
     release(position);
-    if (pages.needsCompaction(length)) {
+    if (pages.needsCompaction(length + upcomingBytes)) {
       compact(length, pool);
     }
-    setAddress(position, pages.allocate(length, 0, pool));
+    setAddress(position, pages.allocate(length, upcomingBytes, pool));
   }
 
   /** Replaces a key's record. */
@@ -308,9 +328,7 @@ final class KeyRange implements Expirable {
 
   /** Moves the keys from this position on to the end of another range. */
   void moveTail(int from, KeyRange to, PagePool pool) {
-    if (to.size + size - from > to.index.length) {
-      to.setCapacity(capacityFor(to.size + size - from));
-    }
+    to.reserve(size - from);
     int bytes = 0;
     for (int i = from; i < size; i++) {
       bytes += recordLength(i);

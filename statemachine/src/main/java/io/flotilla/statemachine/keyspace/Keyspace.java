@@ -559,7 +559,7 @@ public final class Keyspace {
     int oldClass = entry.sizeClass();
     int accessBits = entry.accessBits();
     reportStored(key, entry); // for its old type
-    entry.store(key, value, words, shared.pagePool);
+    entry.store(key, value, words, 0, shared.pagePool);
     shared.hasUnpagedKeys |= unpaged.stored(key, value);
     entry.accessBits(accessBits);
     entry.version(version);
@@ -937,6 +937,30 @@ public final class Keyspace {
     insert(key, value, expiresAtMillis);
   }
 
+  /**
+   * Returns the range for hashes with the first {@code depth} bits of this one, after splitting any
+   * wider one. The caller must restore a key into the slot.
+   */
+  KeyRange rangeForRestore(int slot, long hashOfKey, int depth) {
+    SlotTable table = tableForInsert(slot);
+    while (table.rangeOf(hashOfKey).depth < depth) {
+      split(table, table.rangeOf(hashOfKey));
+    }
+    return table.rangeOf(hashOfKey);
+  }
+
+  /**
+   * Restores a key into its new entry in a range that need not split. Emits no events.
+   *
+   * @param upcomingBytes the length of the records that will follow in this range
+   */
+  void restore(
+      int slot, long hashOfKey, KeyEntry entry, KeyspaceLoader.Key key, int upcomingBytes) {
+    cacheLocation(key.name(), slot, hashOfKey);
+    shared.version = key.version();
+    link(table(slot), entry, key.name(), key.value(), key.expiresAtMillis(), upcomingBytes);
+  }
+
   /** Returns a key to its saved state. */
   void restore(UndoRecord.Saved saved) {
     KeyEntry current = find(saved.key);
@@ -1131,22 +1155,44 @@ public final class Keyspace {
   private void insert(byte[] key, Value value, long expiresAtMillis) {
     shared.undo.beforeWrite(this, key, null);
     locate(key);
-    SlotTable table = tables[locatedSlot];
-    if (table == null) {
-      allocate();
-      // created after every running walk started
-      table = new SlotTable(locatedSlot, walks.lastNumber());
-      tables[locatedSlot] = table;
-      onlyRanges[locatedSlot] = table.first();
-      occupied[locatedSlot >>> 6] |= 1L << locatedSlot;
-    }
+    SlotTable table = tableForInsert(locatedSlot);
     KeyRange range = table.rangeOf(locatedHash);
     int position = range.firstAtLeast(locatedHash, key, hash);
     if (range.isCandidate(position, locatedHash) && range.find(locatedHash, key) >= 0) {
       throw new AssertionError("inserted key already exists in slot " + locatedSlot);
     }
-    KeyEntry entry = range.insert(position, locatedHash);
-    entry.store(key, value, KeyspaceBytes.words(key, value), shared.pagePool);
+    link(table, range.insert(position, locatedHash), key, value, expiresAtMillis, 0);
+    if (SlotTable.needsSplit(range)) {
+      split(table, range);
+    }
+    shared.limitWalkMemory();
+    reportChanged(key);
+    notifyEvent(NotificationClass.NEW, "new", key);
+    touched(key);
+  }
+
+  private SlotTable tableForInsert(int slot) {
+    SlotTable table = tables[slot];
+    if (table == null) {
+      allocate();
+      // created after every running walk started
+      table = new SlotTable(slot, walks.lastNumber());
+      tables[slot] = table;
+      onlyRanges[slot] = table.first();
+      occupied[slot >>> 6] |= 1L << slot;
+    }
+    return table;
+  }
+
+  /** Stores a key in its new entry, and adds it to all totals and indexes. */
+  private void link(
+      SlotTable table,
+      KeyEntry entry,
+      byte[] key,
+      Value value,
+      long expiresAtMillis,
+      int upcomingBytes) {
+    entry.store(key, value, KeyspaceBytes.words(key, value), upcomingBytes, shared.pagePool);
     shared.hasUnpagedKeys |= unpaged.stored(key, value);
     entry.version(shared.version);
     accessStats.created(entry, key);
@@ -1156,15 +1202,12 @@ public final class Keyspace {
     sizes.add(table, entry.sizeClass(), 1);
     table.size++;
     keys++;
-    if (SlotTable.needsSplit(range)) {
-      walks.visitRange(table, range);
-      table.split(range, walks.lastNumber(), shared.pagePool);
-      onlyRanges[table.slot] = null;
-    }
-    shared.limitWalkMemory();
-    reportChanged(key);
-    notifyEvent(NotificationClass.NEW, "new", key);
-    touched(key);
+  }
+
+  private void split(SlotTable table, KeyRange range) {
+    walks.visitRange(table, range);
+    table.split(range, walks.lastNumber(), shared.pagePool);
+    onlyRanges[table.slot] = null;
   }
 
   private void delete(byte[] key, KeyEntry entry, NotificationClass eventClass, String event) {

@@ -32,7 +32,7 @@ final class SlotTable {
    * Maximum directory depth: 2²⁴ ranges hold more keys than fit in a heap. Ranges at this depth
    * grow past their limit instead of splitting.
    */
-  private static final int MAX_DEPTH = 24;
+  static final int MAX_DEPTH = 24;
 
   final int slot;
   private KeyRange[] directory;

@@ -54,6 +54,12 @@ public final class ChunkReader {
     /** The hash function for the elements of the values. */
     SipHash hash();
 
+    /** Announces that this many of the next keys were written together. */
+    default void beginRun(int database, int keys) {}
+
+    /** Called after the last key of a complete snapshot. */
+    default void end() {}
+
     /**
      * Called once per key, in no particular order. The expiration time is {@code Expirable.NEVER}
      * if the key has no TTL.
@@ -90,7 +96,7 @@ public final class ChunkReader {
    * @throws CorruptException if this is not a complete snapshot in a supported format
    */
   public void read(Function<byte[], IntFunction<Keyspace>> keyspacesFor) throws IOException {
-    readKeys(header -> KeyCodec.into(keyspacesFor.apply(header)));
+    readKeys(header -> new KeyspaceLoaders(keyspacesFor.apply(header)));
   }
 
   /**
@@ -118,6 +124,7 @@ public final class ChunkReader {
       }
       keys++;
     }
+    to.end();
   }
 
   /** Reads only the header of a snapshot. */
@@ -199,6 +206,7 @@ public final class ChunkReader {
   private void keys(KeyConsumer to) {
     slot();
     int count = current.count(1);
+    to.beginRun(database, count);
     for (int i = 0; i < count; i++) {
       KeyCodec.decode(to, database, current);
     }

@@ -2,12 +2,9 @@ package io.flotilla.statemachine.snapshot;
 
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
-import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.Keyspace;
-import java.util.function.IntFunction;
 
 /**
  * Encodes a key with its expiration time, version and value: {@code key expiresAt+1:varint
@@ -61,20 +58,5 @@ final class KeyCodec {
       throw new ByteSource.CorruptException("invalid database " + number);
     }
     return (int) number;
-  }
-
-  /** Returns a consumer that restores keys into the keyspaces of their databases. */
-  static ChunkReader.KeyConsumer into(IntFunction<Keyspace> keyspaces) {
-    return new ChunkReader.KeyConsumer() {
-      @Override
-      public SipHash hash() {
-        return keyspaces.apply(Databases.FIRST).hash();
-      }
-
-      @Override
-      public void key(int database, byte[] key, Value value, long expiresAtMillis, long version) {
-        keyspaces.apply(database).restore(key, value, expiresAtMillis, version);
-      }
-    };
   }
 }

@@ -11,15 +11,23 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.PackedValue.Format;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.snapshot.ChunkReader;
+import io.flotilla.statemachine.snapshot.ChunkWriter;
 import io.flotilla.statemachine.snapshot.Digest;
+import io.flotilla.statemachine.snapshot.KeyByKeyLoader;
+import java.io.ByteArrayInputStream;
+import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
+import java.util.TreeSet;
 import java.util.stream.LongStream;
 import net.jqwik.api.Example;
 import net.jqwik.api.ForAll;
@@ -58,6 +66,62 @@ class PackedKeysTest {
     }
   }
 
+  @Property(tries = 20)
+  void snapshotWrittenDuringWritesLoadsAsKeyByKey(@ForAll long seed) throws IOException {
+    History history = new History(seed);
+    history.write(5, history.random.nextInt(3 * KEYS));
+    History loaded = new History(~seed);
+    loaded.model.putAll(history.model);
+    loaded.index = history.index;
+    ByteArrayOutputStream out = new ByteArrayOutputStream();
+    ChunkWriter writer = new ChunkWriter(out::writeBytes);
+    writer.header(KEY);
+    KeyspaceWalk walk = requireNonNull(history.keyspace.beginWalk(writer));
+    int writesPerStep = history.random.nextInt(3) * history.random.nextInt(50);
+    while (walk.step(1)) {
+      history.write(30, writesPerStep);
+    }
+    writer.end();
+
+    new ChunkReader(new ByteArrayInputStream(out.toByteArray()))
+        .read(header -> database -> loaded.keyspace);
+
+    new KeyByKeyLoader(packedDatabases().at(0))
+        .assertLoadsSameAs(loaded.keyspace, out.toByteArray());
+    loaded.assertMatchesModel();
+    loaded.write(50, 2 * KEYS);
+    loaded.assertMatchesModel();
+  }
+
+  /** No walk emits these runs: unsorted, of several slots, overlapping, or cut short. */
+  @Property(tries = 20)
+  void loaderAcceptsAnyRuns(@ForAll long seed) {
+    History history = new History(seed);
+    history.write(0, 2 * KEYS);
+    History loaded = new History(seed);
+    loaded.model.putAll(history.model);
+    List<String> names = new ArrayList<>(new TreeSet<>(history.model.keySet()));
+    Collections.shuffle(names, history.random);
+    KeyspaceLoader loader = new KeyspaceLoader(loaded.keyspace);
+    while (!names.isEmpty()) {
+      List<String> run = names.subList(0, Math.min(names.size(), history.random.nextInt(600)));
+      if (history.random.nextInt(4) > 0) {
+        run.sort(
+            Comparator.comparing((String name) -> name.startsWith("k"))
+                .thenComparing(name -> HASH.hash(Ascii.bytes(name)), Long::compareUnsigned));
+      }
+      long tagged = run.stream().filter(name -> name.startsWith("{")).count();
+      loader.beginRun(history.random.nextInt(4) > 0 ? (int) tagged : history.random.nextInt(600));
+      for (String name : run) {
+        Stored each = requireNonNull(history.model.get(name));
+        loader.add(Ascii.bytes(name), each.value.copy(), each.expiresAt, each.version);
+      }
+      run.clear();
+    }
+    loader.flush();
+    loaded.assertMatchesModel();
+  }
+
   /** Random writes and walks, on a keyspace and on its model. */
   private static final class History {
     private final Keyspace keyspace = packedDatabases().at(0);
@@ -70,6 +134,12 @@ class PackedKeysTest {
     History(long seed) {
       random = new Random(seed);
       maxLength = random.nextBoolean() ? 80 : PackedRecord.MAX_BYTES + 200;
+    }
+
+    void write(int deletePercent, int count) {
+      for (int i = 0; i < count; i++) {
+        write(deletePercent);
+      }
     }
 
     void write(int deletePercent) {

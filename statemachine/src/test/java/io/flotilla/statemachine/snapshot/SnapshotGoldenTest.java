@@ -201,7 +201,7 @@ final class SnapshotGoldenTest {
       String[] columns = line.split(" ", 2);
       ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
       Keyspace keyspace = new Keyspace(HASH);
-      KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
+      KeyCodec.decode(new KeyByKeyLoader(keyspace), 0, source);
       source.end();
       keyspace.beginRead(0, 0);
       Value read = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
@@ -225,7 +225,7 @@ final class SnapshotGoldenTest {
         if (value != null) {
           ByteSource source = new ByteSource(HexFormat.of().parseHex(columns[1]));
           Keyspace keyspace = new Keyspace(HASH);
-          KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
+          KeyCodec.decode(new KeyByKeyLoader(keyspace), 0, source);
           source.end();
           keyspace.beginRead(0, 0);
           Value restored = Objects.requireNonNull(keyspace.readAny(Ascii.bytes(columns[0])));
@@ -251,6 +251,7 @@ final class SnapshotGoldenTest {
           });
       assertThat("DIGEST " + digest(read[0], Integer.MAX_VALUE))
           .isEqualTo(lines.get(lines.size() - 2));
+      new KeyByKeyLoader(new Keyspace(HASH)).assertLoadsSameAs(read[0], unzipped(lines.getLast()));
     }
   }
 
@@ -267,6 +268,7 @@ final class SnapshotGoldenTest {
         });
     assertThat("DIGEST " + digest(read[0], Integer.MAX_VALUE))
         .isEqualTo(golden().get(golden().size() - 2));
+    new KeyByKeyLoader(new Keyspace(HASH)).assertLoadsSameAs(read[0], goldenSnapshot());
   }
 
   /** Replicas walk in steps of any size, and their digests must agree. */

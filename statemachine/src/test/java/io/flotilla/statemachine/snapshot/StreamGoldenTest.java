@@ -92,7 +92,7 @@ final class StreamGoldenTest {
   private static StreamValue decoded(String name, byte[] bytes) {
     ByteSource source = new ByteSource(bytes);
     Keyspace keyspace = new Keyspace(HASH);
-    KeyCodec.decode(KeyCodec.into(database -> keyspace), 0, source);
+    KeyCodec.decode(new KeyByKeyLoader(keyspace), 0, source);
     source.end();
     keyspace.beginRead(0, 0);
     return (StreamValue) Objects.requireNonNull(keyspace.readAny(Ascii.bytes(name)));
