@@ -17,7 +17,8 @@ import picocli.CommandLine.Option;
 @Command(
     name = "cold",
     description = {
-      "Measure SET in the first 10 s of a new cluster, of a new leader and after a restart of all nodes, relative to the rate after a warm-up of 120 s.",
+      "Measure SET in the first 10 s of a new cluster, of a new leader, of a restarted follower that leads at once or after 30 s of load,"
+          + " and after a restart of all nodes, relative to the rate after a warm-up of 120 s.",
       "Fifty clients use the plain port of the only shard's leader. Each round has a new cluster."
     })
 final class ColdBenchmark implements Callable<Integer> {
@@ -71,6 +72,9 @@ final class ColdBenchmark implements Callable<Integer> {
       int successor = (cluster.leaderOf(0) + 1) % cluster.nodes();
       cluster.transfer(0, successor);
       rates.put("new leader", rateAt(cluster, successor, window));
+      rates.put("restarted follower", rateAfterRestart(cluster, Duration.ZERO, window));
+      rates.put(
+          "restarted follower, later", rateAfterRestart(cluster, warmUp.dividedBy(4), window));
       cluster.down();
       cluster.up();
       rates.put("restarted", rateAtLeader(cluster, window));
@@ -78,6 +82,21 @@ final class ColdBenchmark implements Callable<Integer> {
     } catch (IOException e) {
       throw new BenchException("the load failed: " + e.getMessage(), e);
     }
+  }
+
+  /** Restarts a follower, lets it follow under load, and then makes it the leader. */
+  private static double rateAfterRestart(
+      FlotillaTarget cluster, Duration following, Duration window) throws IOException {
+    int leader = cluster.leaderOf(0);
+    int node = (leader + cluster.nodes() - 1) % cluster.nodes();
+    ProcessHandle process = cluster.process(node);
+    process.destroy();
+    Workspace.await("the node has exited", Duration.ofMinutes(1), () -> !process.isAlive());
+    cluster.up();
+    cluster.awaitHealthy();
+    SET.run(cluster.plainPort(cluster.leaderOf(0)), following);
+    cluster.transfer(0, node);
+    return rateAt(cluster, node, window);
   }
 
   private static double rateAtLeader(FlotillaTarget cluster, Duration window) throws IOException {

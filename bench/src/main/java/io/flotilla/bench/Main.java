@@ -41,6 +41,7 @@ import picocli.CommandLine.Mixin;
       EverydayBenchmark.class,
       SearchBenchmark.class,
       ColdBenchmark.class,
+      RestartBenchmark.class,
       JmhBenchmark.class
     })
 public final class Main implements Callable<Integer> {
