@@ -145,7 +145,8 @@ networkPolicy:
 # Other node settings, by their keys in docs/reference/config.md. For example: { log.format: json, sentinel.names: [jobs, cache] }
 settings: {}
 
-# Time for a node to open its HTTP port, and to stop. The latter must exceed the node setting stop.drain-millis.
+# Time for a node to open its HTTP port, and to stop. The latter must exceed the sum of the node settings stop.drain-millis and
+# stop.snapshot-millis.
 startupTimeoutSeconds: 120
 terminationGracePeriodSeconds: 60
 # How long a deleted pod keeps serving, until Services and load balancers send it no new connections. It counts toward the grace period.

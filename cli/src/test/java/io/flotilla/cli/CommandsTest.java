@@ -525,8 +525,8 @@ final class CommandsTest {
             .addMemoryProblems(problem)
             .build();
     assertThat(executeAt7300("restart", "--rolling")).isZero();
-    assertThat(others)
-        .allMatch(node -> node.requests.stream().anyMatch(StopRequest.class::isInstance));
+    StopRequest withTimeForSnapshots = StopRequest.newBuilder().setSnapshotMillis(200_000).build();
+    assertThat(others).allMatch(node -> node.requests.contains(withTimeForSnapshots));
   }
 
   @Test

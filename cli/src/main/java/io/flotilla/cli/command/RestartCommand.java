@@ -43,8 +43,8 @@ import tools.jackson.databind.node.ObjectNode;
     name = "restart",
     description = {
       "Restart all nodes, one at a time.",
-      "Each node transfers its leaderships before it stops, and must rejoin and catch"
-          + " up before the next one restarts. Nodes of a local cluster (`flotilla up`) are"
+      "Each node transfers its leaderships and takes snapshots of long logs before it stops,"
+          + " and must rejoin and catch up before the next one restarts. Nodes of a local cluster (`flotilla up`) are"
           + " restarted with this version of Flotilla. Other nodes need a supervisor that"
           + " restarts them after exit code 0."
     })
@@ -52,6 +52,9 @@ public final class RestartCommand extends ClusterCommand {
   private static final Duration POLL = Duration.ofMillis(200);
   private static final Duration START_TIMEOUT = Duration.ofSeconds(5);
   private static final Duration RPC_TIMEOUT = Duration.ofSeconds(30);
+
+  /** A stopping node may use this fraction of {@code --node-timeout} for snapshots. */
+  private static final int SNAPSHOT_TIME_DIVISOR = 3;
 
   @Option(
       names = "--rolling",
@@ -136,7 +139,10 @@ public final class RestartCommand extends ClusterCommand {
     try (AdminSession session =
         connection.open(context, HostPort.of(node.getAdmin()), RPC_TIMEOUT)) {
       session.change(s -> s.drain(DrainRequest.getDefaultInstance()));
-      session.change(s -> s.stop(StopRequest.getDefaultInstance()));
+      int snapshotMillis =
+          Math.clamp(nodeTimeout.toMillis() / SNAPSHOT_TIME_DIVISOR, 0, Integer.MAX_VALUE);
+      session.change(
+          s -> s.stop(StopRequest.newBuilder().setSnapshotMillis(snapshotMillis).build()));
     }
     if (local.isPresent()) {
       NodePlan localNode = local.get();

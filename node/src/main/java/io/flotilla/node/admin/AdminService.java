@@ -575,6 +575,6 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
         THIS_NODE,
         out,
         () -> StopResponse.newBuilder().setPid(node.status().identity().getPid()).build());
-    node.membership().stop();
+    node.membership().stop(Duration.ofMillis(Integer.toUnsignedLong(request.getSnapshotMillis())));
   }
 }

@@ -665,7 +665,7 @@ public final class ConfigKeys {
               400_000,
               100,
               100_000_000,
-              "Log entries between a shard's snapshots; proportionally more if the last exceeds 512 MiB.",
+              "Log entries between a shard's snapshots; proportionally more if snapshot.log-percent of the last exceeds 512 MiB.",
               "Limits the replay time after a restart. Each snapshot scans all keys."));
 
   public static final ConfigKey<Integer> SNAPSHOT_LOG_MEBIBYTES =
@@ -675,8 +675,18 @@ public final class ConfigKeys {
               256,
               1,
               1_000_000,
-              "MiB of log between a shard's snapshots, or the last one's size if larger.",
+              "MiB of log between a shard's snapshots, or snapshot.log-percent of the last one's size if larger.",
               "Limits disk usage, since full entries are large."));
+
+  public static final ConfigKey<Integer> SNAPSHOT_LOG_PERCENT =
+      key(
+          ConfigKey.integer(
+              "snapshot.log-percent",
+              50,
+              10,
+              1000,
+              "The log between a large shard's snapshots, in percent of the last one's size.",
+              "Half the value halves the log that a restart replays, and doubles the snapshots written."));
 
   public static final ConfigKey<Integer> PSYNC_BACKLOG_MEBIBYTES =
       key(
@@ -775,4 +785,15 @@ public final class ConfigKeys {
               "How long a stopping node waits for leadership transfers to complete and"
                   + " pending replies to be sent.",
               "Orchestrators kill a process after 10 to 30 seconds. Requests still pending get -TIMEOUT or a closed connection."));
+
+  public static final ConfigKey<Integer> STOP_SNAPSHOT_MILLIS =
+      key(
+          ConfigKey.integer(
+              "stop.snapshot-millis",
+              15_000,
+              0,
+              3_600_000,
+              "How long a stopping node waits for the snapshots of shards with a long log, which"
+                  + " shorten its next start. 0 takes none.",
+              "The node still exits within a grace period of 30 seconds."));
 }

@@ -90,6 +90,9 @@ public interface ReplicatedStateMachine {
     /** Writes the snapshot. Called once, off the loop; may block. */
     void writeTo(OutputStream out) throws IOException;
 
+    /** Makes {@link #writeTo} stop pausing for the sake of clients. Thread-safe. */
+    default void hurry() {}
+
     /** Releases the snapshot, whether or not it was written. Idempotent and thread-safe. */
     void close();
   }

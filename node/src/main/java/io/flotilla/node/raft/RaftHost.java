@@ -34,12 +34,14 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -667,6 +669,34 @@ public final class RaftHost implements AutoCloseable {
     return snapshots.files().covers(replica.lastApplied().index())
         ? scrubber.verifyNow(replica).thenCompose(verified -> snapshots.request())
         : snapshots.request();
+  }
+
+  /**
+   * Takes snapshots of the replicas with a long log, so that the next start replays little. Returns
+   * at the timeout or after a failure too, because the logs hold the data. No later snapshot starts
+   * automatically.
+   */
+  public void snapshotBeforeStop(Duration timeout) {
+    CompletableFuture<?>[] snapshots =
+        replicas.values().stream()
+            .map(replica -> replica.snapshots().prepareStop())
+            .toArray(CompletableFuture<?>[]::new);
+    try {
+      CompletableFuture.allOf(snapshots).get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+    } catch (TimeoutException e) {
+      log.info(
+          "stopping without waiting longer for snapshots, so the next start may replay more log:"
+              + " node={} waitedMillis={}. To wait longer, raise stop.snapshot-millis",
+          self.brief(),
+          timeout.toMillis());
+    } catch (ExecutionException e) {
+      log.info(
+          "stopping without a new snapshot, so the next start replays more log: node={} cause={}",
+          self.brief(),
+          String.valueOf(e.getCause()));
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    }
   }
 
   /**

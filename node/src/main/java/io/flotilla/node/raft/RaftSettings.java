@@ -22,8 +22,8 @@ import java.time.Duration;
  *     may be raised, but not lowered below an entry already in a log
  * @param segmentBytes the size at which a log segment is rolled; the unit of purging
  * @param logCacheBytesMax how much of each group's log is cached in memory for lagging followers
- * @param snapshotLogBytes a snapshot is taken when the log has grown by this much, or by the size
- *     of the last snapshot if that is larger, so the disk holds at most about twice the data
+ * @param snapshotLogBytes a snapshot is taken when the log has grown by this much, or by {@code
+ *     snapshotLogPercent} of the last snapshot's size if that is larger
  * @param snapshotEntries a snapshot is taken after this many entries, which limits replay on
  *     restart; see {@link SnapshotPolicy} for large shards
  * @param preservedEntries how many entries before a snapshot stay in the log, so that a slightly
@@ -44,6 +44,7 @@ public record RaftSettings(
     long segmentBytes,
     long logCacheBytesMax,
     long snapshotLogBytes,
+    int snapshotLogPercent,
     long snapshotEntries,
     long preservedEntries,
     boolean keepForFollowers,
@@ -93,6 +94,7 @@ public record RaftSettings(
     check(segmentBytes <= Integer.MAX_VALUE, "segment-bytes is above 2 GiB");
     check(logCacheBytesMax >= entryBytesMax, "log-cache-bytes-max is below one entry");
     check(snapshotLogBytes > 0, "snapshot-log-bytes is not positive");
+    check(snapshotLogPercent > 0, "snapshot-log-percent is not positive");
     check(snapshotEntries > 0, "snapshot-entries is not positive");
     check(preservedEntries >= 0, "preserved-entries is negative");
     check(freeDiskBytesMin >= 0, "free-disk-bytes-min is negative");
@@ -115,6 +117,7 @@ public record RaftSettings(
         20L * MIB,
         32L * MIB,
         64L * MIB,
+        50,
         1_000_000,
         2_000,
         true,

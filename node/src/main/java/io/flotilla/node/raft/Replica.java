@@ -488,6 +488,7 @@ final class Replica implements ShardLog {
     }
     passed(term, index);
     counters.entriesPassed.increment();
+    snapshots.startIfDue(); // A replay ends with the new leader's first entry.
   }
 
   /**

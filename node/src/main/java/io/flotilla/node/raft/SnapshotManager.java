@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -27,9 +28,9 @@ import org.slf4j.LoggerFactory;
  * </pre>
  *
  * <p>Each replica decides independently, by its {@link SnapshotPolicy}. Replay after a restart
- * counts too, so a long log is compacted soon. A replica writes one snapshot at a time. A failure
- * is logged and retried once the log has grown by the same amount again; the old snapshot and the
- * log remain intact.
+ * counts too, so a long log is compacted once it has been replayed. A replica writes one snapshot
+ * at a time. A failure is logged and retried once the log has grown by the same amount again; the
+ * old snapshot and the log remain intact.
  *
  * <p>All fields are accessed on the loop only.
  */
@@ -42,7 +43,10 @@ final class SnapshotManager {
   private final Reporter reporter;
   private final RaftCounters counters;
 
-  private boolean running;
+  /** The snapshot that is being written. */
+  private @Nullable PendingSnapshot running;
+
+  private boolean stopping;
   private @Nullable ScheduledSnapshot pendingSchedule;
   private List<CompletableFuture<LogPosition>> waiting = new ArrayList<>();
 
@@ -110,8 +114,9 @@ final class SnapshotManager {
     startIfDue();
   }
 
-  private void startIfDue() {
-    if (running || pendingSchedule != null || !isDue()) {
+  /** Starts a snapshot if the policy asks for one; on the loop. */
+  void startIfDue() {
+    if (running != null || stopping || pendingSchedule != null || !isDue()) {
       return;
     }
     if (replica.scheduler().isOnEventLoop()) {
@@ -128,7 +133,8 @@ final class SnapshotManager {
   }
 
   private boolean isDue() {
-    return policy.isDue(files.latestBytes(), counters.snapshotsInProgress.sum() > 0);
+    return policy.isDue(files.latestBytes(), counters.snapshotsInProgress.sum() > 0)
+        && !policy.awaitsReplay(replica.lastApplied().index(), replica.announcedCommitIndex());
   }
 
   /**
@@ -145,15 +151,40 @@ final class SnapshotManager {
    * @return the position of a durable snapshot
    */
   CompletableFuture<LogPosition> request() {
+    return onLoop(result -> {
+      waiting.add(result);
+      if (running == null) {
+        start();
+      }
+    });
+  }
+
+  /**
+   * Finishes the snapshot in progress, and takes a last one if the log is still long. Both run at
+   * full speed. Thread-safe.
+   */
+  CompletableFuture<LogPosition> prepareStop() {
+    return onLoop(this::prepareStop);
+  }
+
+  private void prepareStop(CompletableFuture<LogPosition> result) {
+    stopping = true;
+    if (running != null && !replica.isClosing()) {
+      running.hurry();
+      CompletableFuture<LogPosition> earlier = new CompletableFuture<>();
+      waiting.add(earlier);
+      var unused = earlier.whenComplete((written, failure) -> prepareStop(result));
+    } else if (!replica.isClosing() && policy.isDueBeforeStop(files.latestBytes())) {
+      waiting.add(result);
+      start();
+    } else {
+      result.complete(LogPosition.NONE);
+    }
+  }
+
+  private CompletableFuture<LogPosition> onLoop(Consumer<CompletableFuture<LogPosition>> task) {
     CompletableFuture<LogPosition> result = new CompletableFuture<>();
-    boolean posted =
-        replica.post(() -> {
-          waiting.add(result);
-          if (!running) {
-            start();
-          }
-        });
-    if (!posted) {
+    if (!replica.post(() -> task.accept(result))) {
       result.completeExceptionally(new IOException("the group is closed"));
     }
     return result;
@@ -167,7 +198,7 @@ final class SnapshotManager {
     boolean posted =
         replica.post(() -> {
           ScheduledSnapshot earlier = pendingSchedule;
-          if (running || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
+          if (running != null || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
             requested.fail(new IOException(ProtocolMessage.SNAPSHOT_IN_PROGRESS.text()));
           } else {
             pendingSchedule = requested;
@@ -226,7 +257,10 @@ final class SnapshotManager {
           "the state machine threw while starting a snapshot at entry " + now.index(), t);
       return;
     }
-    running = true;
+    running = snapshot;
+    if (stopping) {
+      snapshot.hurry();
+    }
     if (schedule != null) {
       schedule.started().complete(null);
     }
@@ -234,7 +268,7 @@ final class SnapshotManager {
       reporter.writer().execute(() -> write(snapshot, schedule));
     } catch (RejectedExecutionException e) {
       snapshot.close();
-      running = false;
+      running = null;
       completeWaiters(null, new IOException("the node is stopping", e));
       if (schedule != null) {
         schedule.fail(e);
@@ -305,14 +339,14 @@ final class SnapshotManager {
     }
     boolean posted =
         replica.post(() -> {
-          running = false;
+          running = null;
           completeWaiters(position, cause);
           if (cause == null && policy.hasShrunk()) {
             startIfDue();
           }
         });
     if (!posted) {
-      running = false;
+      running = null;
     }
   }
 

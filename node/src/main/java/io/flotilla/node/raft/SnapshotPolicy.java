@@ -8,7 +8,8 @@ import java.util.function.Supplier;
 /**
  * Decides when a replica's next snapshot is due, from what it has applied since the last one. The
  * limits grow with the snapshot, so the work per write is constant, and loading a dataset takes a
- * logarithmic number of snapshots. Not thread-safe.
+ * logarithmic number of snapshots. They count {@link RaftSettings#snapshotLogPercent} of its size.
+ * Not thread-safe.
  */
 final class SnapshotPolicy {
   /**
@@ -41,6 +42,11 @@ final class SnapshotPolicy {
   /** A state that has lost half of its size, and this much, would replay its peak in vain. */
   private static final long MIN_SHRUNK_BYTES = 64 << 20;
 
+  /** Below this share of the limits, a replay is much faster than writing a snapshot. */
+  private static final double MIN_SHARE_BEFORE_STOP = 0.25;
+
+  private static final long UNKNOWN = -1;
+
   private final RaftSettings settings;
   private final NodeId self;
   private final Supplier<Set<NodeId>> voters;
@@ -49,6 +55,9 @@ final class SnapshotPolicy {
   private long applyNanos;
   private long stateBytes;
   private long peakStateBytes;
+
+  /** The commit index when the snapshot became due. */
+  private long awaitedIndex = UNKNOWN;
 
   /** NaN until it is needed and the voters are known. */
   private double stagger = Double.NaN;
@@ -83,6 +92,7 @@ final class SnapshotPolicy {
     bytes = 0;
     applyNanos = 0;
     peakStateBytes = 0;
+    awaitedIndex = UNKNOWN;
     stagger = Double.NaN;
   }
 
@@ -104,12 +114,35 @@ final class SnapshotPolicy {
    *     it must buffer the old value of every key that changes.
    */
   boolean isDue(long lastBytes, boolean writerBusy) {
-    double share = lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger();
+    return hasReached(
+        lastBytes < LARGE_BYTES ? 1 : writerBusy ? MAX_DEFERRAL : 1 - stagger(), lastBytes);
+  }
+
+  /**
+   * Whether a due snapshot should wait for the entries that were committed when it became due. It
+   * would slow their replay, and be outdated afterward. One that saves memory never waits.
+   *
+   * @param committedIndex negative until the replica has had a leader
+   */
+  boolean awaitsReplay(long appliedIndex, long committedIndex) {
+    if (awaitedIndex == UNKNOWN) {
+      awaitedIndex = Math.max(UNKNOWN, committedIndex);
+    }
+    return !hasShrunk() && (awaitedIndex == UNKNOWN || appliedIndex < awaitedIndex);
+  }
+
+  /** Whether a snapshot would noticeably shorten the next start. */
+  boolean isDueBeforeStop(long lastBytes) {
+    return hasReached(MIN_SHARE_BEFORE_STOP, lastBytes);
+  }
+
+  private boolean hasReached(double share, long lastBytes) {
+    long scaledBytes = lastBytes * settings.snapshotLogPercent() / 100;
     return hasShrunk()
         || entries
-            >= share * settings.snapshotEntries() * Math.max(1, lastBytes / BYTES_PER_ENTRY_LIMIT)
-        || bytes >= share * Math.max(settings.snapshotLogBytes(), lastBytes)
+            >= share * settings.snapshotEntries() * Math.max(1, scaledBytes / BYTES_PER_ENTRY_LIMIT)
+        || bytes >= share * Math.max(settings.snapshotLogBytes(), scaledBytes)
         || applyNanos
-            >= share * Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * lastBytes);
+            >= share * Math.max(MAX_REPLAY_NANOS, REPLAY_NANOS_PER_SNAPSHOT_BYTE * scaledBytes);
   }
 }

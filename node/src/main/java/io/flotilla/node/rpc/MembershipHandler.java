@@ -5,6 +5,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
+import java.time.Duration;
 import java.util.List;
 
 /**
@@ -25,6 +26,10 @@ public interface MembershipHandler {
   /** Transfers all leaderships and accepts none until undrained. Returns the number transferred. */
   int drain(boolean undrain);
 
-  /** Starts shutting the node down. Called after the response has been sent. */
-  void stop();
+  /**
+   * Starts shutting the node down. Called after the response has been sent.
+   *
+   * @param snapshotTimeout the time for snapshots, if it is longer than the node's own setting
+   */
+  void stop(Duration snapshotTimeout);
 }

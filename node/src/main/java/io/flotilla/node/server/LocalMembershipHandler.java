@@ -13,6 +13,7 @@ import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.GreetRequest;
 import io.flotilla.proto.nodes.Greeting;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -125,7 +126,8 @@ final class LocalMembershipHandler implements MembershipHandler {
   }
 
   @Override
-  public void stop() {
+  public void stop(Duration snapshotTimeout) {
+    shutdown.extendSnapshotTimeout(snapshotTimeout);
     shutdown.requestStop("requested by an operator");
   }
 }

@@ -4,6 +4,7 @@ import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
@@ -21,8 +22,10 @@ final class NodeShutdown {
 
   private final Node self;
   private final DataDirectory directory;
+  private volatile Duration snapshotTimeout;
 
-  NodeShutdown(Node self, DataDirectory directory) {
+  NodeShutdown(Node self, DataDirectory directory, Duration snapshotTimeout) {
+    this.snapshotTimeout = snapshotTimeout;
     this.self = self;
     this.directory = directory;
   }
@@ -34,6 +37,18 @@ final class NodeShutdown {
       log.info("stopping this node: node={} reason={}", self.getName(), reason);
     }
     stopRequested.countDown();
+  }
+
+  /** Allows more time for snapshots than the settings, unless they turn those snapshots off. */
+  void extendSnapshotTimeout(Duration timeout) {
+    if (snapshotTimeout.isPositive() && timeout.compareTo(snapshotTimeout) > 0) {
+      snapshotTimeout = timeout;
+    }
+  }
+
+  /** How long the node may take for snapshots; zero if its data must stay unchanged. */
+  Duration snapshotTimeout() {
+    return exitCode.get() == NodeExitCode.STOPPED ? snapshotTimeout : Duration.ZERO;
   }
 
   /** Waits until shutdown is requested and returns the exit code. */

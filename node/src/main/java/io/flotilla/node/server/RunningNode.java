@@ -83,6 +83,7 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.node.tls.TokenFiles;
 import io.flotilla.node.transactions.NodeCoordinator;
+import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.CommandTable;
@@ -117,8 +118,8 @@ import org.slf4j.LoggerFactory;
  * <p>The ports open before the join, so that they respond while the node waits for a cluster or
  * loads its data. No component refers to this class; each receives the components that it uses.
  *
- * <p>Shutdown runs in reverse: the node transfers its leaderships, flushes client replies, then
- * closes everything.
+ * <p>Shutdown runs in reverse: the node transfers its leaderships, takes snapshots of long logs,
+ * flushes client replies, then closes everything.
  */
 public final class RunningNode implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(RunningNode.class);
@@ -298,7 +299,9 @@ public final class RunningNode implements AutoCloseable {
                   SettingsMapping.bootstrapConfig(config),
                   nodeClient,
                   nodeId -> isKnown(views, nodeId)));
-      shutdown = new NodeShutdown(self, directory);
+      shutdown =
+          new NodeShutdown(
+              self, directory, Duration.ofMillis(config.of(ConfigKeys.STOP_SNAPSHOT_MILLIS)));
       peers =
           new PeerLinks(
               config, directory, views, shutdown, dialer, self, nodeClient, copyGuard, hosts);
@@ -941,6 +944,7 @@ public final class RunningNode implements AutoCloseable {
       }
       closing = true;
     }
+    boolean hasStarted = state.phase() != NodePhase.NODE_PHASE_LOADING;
     state.markStopping();
     shutdown.markClosing();
     ClusterMember m = state.member();
@@ -953,6 +957,10 @@ public final class RunningNode implements AutoCloseable {
       int transferred = evacuation.evacuate(m);
       log.info(
           "transferred leaderships before stopping: node={} count={}", self.getName(), transferred);
+      // A snapshot could fill a low disk before it replaces the log.
+      if (hasStarted && !disk.isLow() && shutdown.snapshotTimeout().isPositive()) {
+        m.raft().snapshotBeforeStop(shutdown.snapshotTimeout());
+      }
       clientServer.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
     }
     resources.close();

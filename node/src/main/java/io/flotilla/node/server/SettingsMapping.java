@@ -99,6 +99,7 @@ public final class SettingsMapping {
         segmentBytes(entryBytes, HeapPlan.ofProcess().heapBytes()),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),
         (long) config.of(ConfigKeys.SNAPSHOT_LOG_MEBIBYTES) << 20,
+        config.of(ConfigKeys.SNAPSHOT_LOG_PERCENT),
         config.of(ConfigKeys.SNAPSHOT_EVERY_ENTRIES),
         config.of(ConfigKeys.SNAPSHOT_KEEP_ENTRIES),
         config.of(ConfigKeys.SNAPSHOT_KEEP_FOR_FOLLOWERS),

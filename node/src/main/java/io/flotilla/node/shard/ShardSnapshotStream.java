@@ -67,6 +67,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private final LogPosition position;
   private final Reservation commandChunks;
   private volatile boolean closed;
+  private volatile boolean hurried;
 
   /** Starts the snapshot. Called on the shard loop. */
   ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, LocalShards node) {
@@ -88,9 +89,14 @@ final class ShardSnapshotStream implements PendingSnapshot {
     return position;
   }
 
+  @Override
+  public void hurry() {
+    hurried = true;
+  }
+
   private long postStep() {
     long posted = System.nanoTime();
-    loop.execute(() -> step(stepBytes(System.nanoTime() - posted)));
+    loop.execute(() -> step(hurried ? MAX_STEP_BYTES : stepBytes(System.nanoTime() - posted)));
     return posted;
   }
 
@@ -122,6 +128,10 @@ final class ShardSnapshotStream implements PendingSnapshot {
       long posted = postStep();
       while (true) {
         StepResult result = pollResult();
+        boolean overlaps = hurried && result == StepResult.MORE;
+        if (overlaps) {
+          posted = postStep();
+        }
         long written = 0;
         for (byte[] chunk = chunks.poll(); chunk != null; chunk = chunks.poll()) {
           out.write(chunk);
@@ -133,7 +143,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
         if (result == StepResult.SUPERSEDED) {
           throw new SnapshotSupersededException();
         }
-        if (result == StepResult.MORE) {
+        if (result == StepResult.MORE && !overlaps) {
           LockSupport.parkNanos(pauseNanos(System.nanoTime() - posted, written));
           posted = postStep();
         }

@@ -359,7 +359,7 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public void stop() {}
+    public void stop(Duration snapshotTimeout) {}
 
     @Override
     public MetadataVerdict propose(MetadataEntry entry, Duration timeout) {

@@ -44,6 +44,8 @@ public final class JournalMachine implements ReplicatedStateMachine, UnloadableS
   private volatile int applyCost = 1;
   private boolean unloadable;
   private volatile ReplicationHooks hooks = ReplicationHooks.NONE;
+  private volatile boolean awaitsHurry;
+  private volatile boolean failsNextSnapshot;
 
   public JournalMachine(ShardLog log, ShardLoop loop) {
     this.loop = loop;
@@ -156,8 +158,14 @@ public final class JournalMachine implements ReplicatedStateMachine, UnloadableS
   public PendingSnapshot beginSnapshot() {
     List<String> frozen = new ArrayList<>(entries);
     LogPosition position = new LogPosition(term, index);
-    CountDownLatch gate = snapshotGate;
+    CountDownLatch hurried = new CountDownLatch(1);
+    CountDownLatch gate = awaitsHurry ? hurried : snapshotGate;
     return new PendingSnapshot() {
+      @Override
+      public void hurry() {
+        hurried.countDown();
+      }
+
       @Override
       public LogPosition position() {
         return position;
@@ -171,6 +179,10 @@ public final class JournalMachine implements ReplicatedStateMachine, UnloadableS
           } catch (InterruptedException e) {
             throw new IOException(e);
           }
+        }
+        if (failsNextSnapshot) {
+          failsNextSnapshot = false;
+          throw new IOException("No space left on device");
         }
         for (String entry : frozen) {
           out.write((entry + "\n").getBytes(StandardCharsets.UTF_8));
@@ -225,5 +237,13 @@ public final class JournalMachine implements ReplicatedStateMachine, UnloadableS
   /** Snapshots started from now on are not written until the latch opens. */
   public void holdSnapshotsUntil(CountDownLatch gate) {
     snapshotGate = gate;
+  }
+
+  void holdSnapshotsUntilHurried() {
+    awaitsHurry = true;
+  }
+
+  void failNextSnapshot() {
+    failsNextSnapshot = true;
   }
 }

@@ -22,19 +22,19 @@ final class SnapshotPolicyTest {
 
   @Test
   void votersTakeLargeSnapshotsAtDifferentEntries() {
-    assertThat(entriesUntilDue(2048 * MIB, MIB, 0, false)).isEqualTo(2048);
-    assertThat(entriesUntilDue(2048 * MIB, MIB, 1, false)).isEqualTo(1707);
-    assertThat(entriesUntilDue(2048 * MIB, MIB, 2, false)).isEqualTo(1366);
+    assertThat(entriesUntilDue(2048 * MIB, MIB, 0, false)).isEqualTo(1024);
+    assertThat(entriesUntilDue(2048 * MIB, MIB, 1, false)).isEqualTo(854);
+    assertThat(entriesUntilDue(2048 * MIB, MIB, 2, false)).isEqualTo(683);
   }
 
   @Test
   void largeSnapshotWaitsForWriterUpToLimit() {
-    assertThat(entriesUntilDue(2048 * MIB, MIB, 0, true)).isEqualTo(3072);
+    assertThat(entriesUntilDue(2048 * MIB, MIB, 0, true)).isEqualTo(1536);
   }
 
   @Test
   void limitOnEntriesGrowsWithSnapshot() {
-    assertThat(entriesUntilDue(2048 * MIB, 1, 0, false)).isEqualTo(4000);
+    assertThat(entriesUntilDue(2048 * MIB, 1, 0, false)).isEqualTo(2000);
   }
 
   @Test
@@ -46,7 +46,7 @@ final class SnapshotPolicyTest {
     assertThat(policy.isDue(2048 * MIB, false)).isFalse();
     known.addAll(VOTERS);
 
-    policy.applied(1400 * MIB, 0, 0);
+    policy.applied(700 * MIB, 0, 0);
 
     assertThat(policy.isDue(2048 * MIB, false)).isTrue();
   }
@@ -64,6 +64,40 @@ final class SnapshotPolicyTest {
     policy.resized(60 * MIB);
     policy.resized(0);
     assertThat(policy.isDue(MIB, false)).isFalse();
+  }
+
+  @Test
+  void logPercentScalesTheLimitsOfLargeShards() {
+    RaftSettings whole = RaftSettings.defaults().withSnapshotLogPercent(100);
+    SnapshotPolicy policy = new SnapshotPolicy(whole, VOTERS.getFirst(), Set::of);
+    policy.applied(2047 * MIB, 0, 0);
+    assertThat(policy.isDue(2048 * MIB, false)).isFalse();
+    policy.applied(MIB, 0, 0);
+    assertThat(policy.isDue(2048 * MIB, false)).isTrue();
+  }
+
+  @Test
+  void dueSnapshotAwaitsOnlyTheEntriesThatWereCommittedThen() {
+    SnapshotPolicy policy = new SnapshotPolicy(RaftSettings.defaults(), VOTERS.getLast(), Set::of);
+    assertThat(policy.awaitsReplay(10, -1)).as("before the first leader").isTrue();
+    assertThat(policy.awaitsReplay(20, 100)).isTrue();
+    assertThat(policy.awaitsReplay(99, 150)).isTrue();
+    assertThat(policy.awaitsReplay(100, 200)).as("although it still lags").isFalse();
+
+    policy.reset();
+    assertThat(policy.awaitsReplay(101, 200)).isTrue();
+    policy.resized(200 * MIB);
+    policy.resized(0);
+    assertThat(policy.awaitsReplay(102, 200)).as("after the state has shrunk").isFalse();
+  }
+
+  @Test
+  void stopNeedsSnapshotFromAQuarterOfTheLimit() {
+    SnapshotPolicy policy = new SnapshotPolicy(RaftSettings.defaults(), VOTERS.getLast(), Set::of);
+    policy.applied(255 * MIB, 0, 0);
+    assertThat(policy.isDueBeforeStop(2048 * MIB)).isFalse();
+    policy.applied(MIB, 0, 0);
+    assertThat(policy.isDueBeforeStop(2048 * MIB)).isTrue();
   }
 
   private static int entriesUntilDue(long lastBytes, long entryBytes, int rank, boolean busy) {

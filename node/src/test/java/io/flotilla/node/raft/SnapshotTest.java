@@ -18,6 +18,7 @@ import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -39,6 +40,8 @@ import org.junit.jupiter.api.io.TempDir;
 class SnapshotTest {
   /** A kilobyte, so that a few hundred entries fill several of the test's small log files. */
   private static final String FILLER = "x".repeat(1000);
+
+  private static final RaftSettings EVERY_40_ENTRIES = RaftCluster.stable().withSnapshotEntries(40);
 
   @TempDir Path dir;
 
@@ -66,6 +69,86 @@ class SnapshotTest {
           .containsExactly("before", "while it is written", "after");
       assertThat(cluster.journal(node, group).faults()).isEmpty();
     }
+  }
+
+  @Test
+  void stopTakesSnapshotOnlyOfLongLog() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      write(cluster, group, 3);
+      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+      assertThat(cluster.status(node, group).snapshot()).isEqualTo(-1);
+
+      LogPosition last = write(cluster, group, 10);
+      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+      assertThat(cluster.status(node, group).snapshot()).isEqualTo(last.index());
+    }
+  }
+
+  @Test
+  void stopFollowsOutdatedSnapshotInProgressWithAnother() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      cluster.write(group, "before");
+      cluster.journal(node, group).holdSnapshotsUntilHurried();
+      CompletableFuture<LogPosition> earlier = cluster.host(node).takeSnapshot(group);
+      LogPosition last = write(cluster, group, 12);
+      assertThat(earlier).isNotDone();
+
+      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+
+      assertThat(cluster.status(node, group).snapshot()).isEqualTo(last.index());
+    }
+  }
+
+  @Test
+  void stopContinuesAfterSnapshotFailsOrTimesOut() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      write(cluster, group, 12);
+      cluster.journal(node, group).failNextSnapshot();
+      cluster.host(node).snapshotBeforeStop(RaftCluster.NEVER);
+      assertThat(cluster.host(node).counters().snapshotsFailed.sum()).isEqualTo(1);
+
+      write(cluster, group, 12);
+      CountDownLatch gate = new CountDownLatch(1);
+      cluster.journal(node, group).holdSnapshotsUntil(gate);
+      cluster.host(node).snapshotBeforeStop(Duration.ofMillis(1));
+      assertThat(cluster.status(node, group).snapshot()).isEqualTo(-1);
+      gate.countDown();
+
+      cluster.stop(node);
+      cluster.start(node);
+      cluster.awaitApplied(node, group, cluster.write(group, "after").index());
+      assertThat(cluster.journal(node, group).entries()).hasSize(25);
+      assertThat(cluster.halts()).isEmpty();
+    }
+  }
+
+  @Test
+  void snapshotThatIsDueDuringReplayStartsAtItsEnd() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.nodes().getFirst();
+      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT); // Lets the log grow.
+      LogPosition last = write(cluster, group, 60);
+      cluster.stop(node);
+
+      cluster.start(node);
+
+      await().until(() -> cluster.status(node, group).snapshot() >= 0);
+      assertThat(cluster.status(node, group).snapshot()).isGreaterThanOrEqualTo(last.index());
+    }
+  }
+
+  private static LogPosition write(RaftCluster cluster, GroupId group, int entries) {
+    for (int i = 1; i < entries; i++) {
+      cluster.write(group, "entry");
+    }
+    return cluster.write(group, "entry");
   }
 
   @Test

@@ -1,10 +1,12 @@
 package io.flotilla.node.server;
 
+import static java.util.Objects.requireNonNull;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.HostPort;
+import io.flotilla.node.consensus.GroupId;
 import io.flotilla.testing.TestTimeouts;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -58,6 +60,33 @@ final class ClusterInProcessTest {
         }
       }
       assertThat(nodes.halted()).isNull();
+    }
+  }
+
+  /** SIGTERM and a rolling restart both end in {@link RunningNode#close}. */
+  @Test
+  void gracefulStopLeavesShortLog() throws Exception {
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1)
+            .withLongDeadlines()
+            .with("snapshot.every-entries", "100")) {
+      nodes.startAll();
+      try (RedisClusterClient jedis = jedis(nodes)) {
+        await().ignoreExceptions().until(() -> !jedis.exists("counter"));
+        for (int i = 0; i < 40; i++) {
+          jedis.incr("counter");
+        }
+      }
+
+      nodes.stop("n1");
+      nodes.startAll();
+
+      ClusterMember member = requireNonNull(nodes.node("n1").member());
+      GroupId shard = member.shards().shards().iterator().next().group();
+      assertThat(requireNonNull(member.raft().status(shard)).snapshot()).isGreaterThan(40);
+      try (RedisClusterClient jedis = jedis(nodes)) {
+        await().ignoreExceptions().until(() -> "40".equals(jedis.get("counter")));
+      }
     }
   }
 
