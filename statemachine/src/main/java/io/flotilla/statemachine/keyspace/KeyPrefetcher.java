@@ -68,7 +68,7 @@ final class KeyPrefetcher {
     for (int i = 0; i < size; i++) {
       KeyRange range = ranges[i];
       if (range != null) {
-        ends += range.address(positions[i]) + range.pages.prefetch();
+        ends += range.prefetchAround(positions[i]) + range.pages.prefetch();
       }
     }
     byte[] @Nullable [] pages = new byte[size][];

@@ -36,6 +36,12 @@ final class KeyRange implements Expirable {
   /** A range that is being loaded in order is not uniform, so a guess can be far too low. */
   private static final int SEARCH_STRIDE = 8;
 
+  /** The positions in one cache line of the index. */
+  private static final int LINE_KEYS = 8;
+
+  /** In a larger range, the first guess is so far off that a second one is faster than a scan. */
+  private static final int ONE_GUESS_KEYS = 32;
+
   private long[] index;
   final RecordPages pages;
   private @Nullable UnpackedKey @Nullable [] unpacked;
@@ -107,6 +113,10 @@ final class KeyRange implements Expirable {
   int firstCandidate(long hash) {
     long bits = hash >>> HASH_SHIFT;
     int i = guess(hash);
+    if (size > ONE_GUESS_KEYS) {
+      long distance = bits - (index[i] >>> HASH_SHIFT);
+      i = Math.clamp(i + ((distance * size) >> (Long.SIZE - HASH_SHIFT - depth)), 0, size - 1);
+    }
     while (i > 0 && index[i - 1] >>> HASH_SHIFT >= bits) {
       i--;
     }
@@ -141,6 +151,16 @@ final class KeyRange implements Expirable {
   int guess(long hash) {
     // the 32 bits below the shared prefix, as a fraction of the size
     return (int) ((((hash << depth) >>> 32) * size) >>> 32);
+  }
+
+  /**
+   * Loads the part of the index that a search from this guess probably reads into the CPU cache,
+   * and returns a number from it.
+   */
+  int prefetchAround(int guess) {
+    long before = index[Math.max(0, guess - LINE_KEYS)];
+    long after = index[Math.min(index.length - 1, guess + LINE_KEYS)];
+    return (int) (before + index[guess] + after);
   }
 
   KeyEntry at(int position) {
