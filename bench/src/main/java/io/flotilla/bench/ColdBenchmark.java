@@ -17,13 +17,16 @@ import picocli.CommandLine.Option;
 @Command(
     name = "cold",
     description = {
-      "Measure SET in the first 10 s of a new cluster, of a new leader, of a restarted follower that leads at once or after 30 s of load,"
+      "Measure SET in the first 10 s of a new cluster, of a new leader, of a restarted follower that leads after 5 s or 35 s of load,"
           + " and after a restart of all nodes, relative to the rate after a warm-up of 120 s.",
       "Fifty clients use the plain port of the only shard's leader. Each round has a new cluster."
     })
 final class ColdBenchmark implements Callable<Integer> {
   private static final RepeatedRequest SET = RepeatedRequest.of(50, "SET s:#### @64");
   private static final String WARM = "warm";
+
+  /** About when a restarted node regains its leaderships. It would lose an earlier one again. */
+  private static final Duration RETURN_DELAY = Duration.ofSeconds(5);
 
   @Mixin private Options options = new Options();
 
@@ -72,15 +75,18 @@ final class ColdBenchmark implements Callable<Integer> {
       int successor = (cluster.leaderOf(0) + 1) % cluster.nodes();
       cluster.transfer(0, successor);
       rates.put("new leader", rateAt(cluster, successor, window));
-      rates.put("restarted follower", rateAfterRestart(cluster, Duration.ZERO, window));
+      rates.put("restarted follower", rateAfterRestart(cluster, RETURN_DELAY, window));
       rates.put(
-          "restarted follower, later", rateAfterRestart(cluster, warmUp.dividedBy(4), window));
+          "restarted follower, later",
+          rateAfterRestart(cluster, RETURN_DELAY.plus(warmUp.dividedBy(4)), window));
       cluster.down();
       cluster.up();
       rates.put("restarted", rateAtLeader(cluster, window));
       return rates;
     } catch (IOException e) {
       throw new BenchException("the load failed: " + e.getMessage(), e);
+    } catch (BenchException e) {
+      throw new BenchException(e.getMessage() + "; the rates until then were " + rates, e);
     }
   }
 
