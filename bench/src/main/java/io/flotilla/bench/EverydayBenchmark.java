@@ -1,5 +1,7 @@
 package io.flotilla.bench;
 
+import io.flotilla.node.training.RepeatedRequest;
+import java.util.OptionalDouble;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisPrograms;
@@ -24,7 +26,8 @@ import picocli.CommandLine.Option;
     name = "everyday",
     description = {
       "Measure sixteen everyday requests at a plain port, versus a Redis master with two replicas and AOF always.",
-      "Rounds take 2 s. Each cluster warms up for 120 s on the selected rows, and for a third of that after a change of --local-reads."
+      "Rounds take 2 s. Each cluster warms up for 120 s on the selected rows. The modes of --local-reads alternate.",
+      "Writes are also compared with WAITAOF after each request, which needs Redis 7.2."
     })
 final class EverydayBenchmark implements Callable<Integer> {
   private static final EverydayMix MIX = new EverydayMix("", 4);
@@ -96,6 +99,7 @@ final class EverydayBenchmark implements Callable<Integer> {
         "per_second",
         "redis_per_second",
         "ratio_to_redis",
+        "ratio_to_waitaof",
         "cpu_micros",
         "errors");
     report.write(options.results());
@@ -116,45 +120,59 @@ final class EverydayBenchmark implements Callable<Integer> {
       cluster.awaitHealthy();
       MIX.prepare(cluster.plainPort(cluster.leaderOf(0)));
     }
-    Duration warmUp = warmUpTime();
-    for (String mode : modes) {
-      clusters.getFirst().setLocalReads(mode);
-      List<EverydaySeries> all = new ArrayList<>();
-      for (FlotillaTarget cluster : clusters) {
-        roles.forEach(role -> all.add(new EverydaySeries(cluster, role, ROLES.indexOf(role))));
+    List<EverydaySeries> all = new ArrayList<>();
+    for (FlotillaTarget cluster : clusters) {
+      for (String mode : cluster.equals(clusters.getFirst()) ? modes : List.of("off")) {
+        roles.forEach(
+            role -> all.add(new EverydaySeries(cluster, mode, role, ROLES.indexOf(role))));
       }
-      for (int pass = 0; pass < WARM_UP_PASSES; pass++) {
-        for (Row row : rows) {
-          warmUp(all, row, warmUp.dividedBy((long) WARM_UP_PASSES * rows.size() * roles.size()));
+    }
+    long parts = (long) WARM_UP_PASSES * rows.size() * roles.size();
+    for (int pass = 0; pass < WARM_UP_PASSES; pass++) {
+      for (Row row : rows) {
+        for (EverydaySeries series : all) {
+          // Each cluster gets the same time, however many modes it has.
+          int sharing = series.isOf(clusters.getFirst()) ? modes.size() : 1;
+          series.warmUp(row, warmUpTime().dividedBy(parts * sharing));
         }
       }
-      for (Row row : rows) {
-        warmUp(all, row, options.rowWarmUpOr(Duration.ZERO));
-        compare(all, row, redisPort);
-      }
-      all.forEach(series -> series.writeTo(report));
-      warmUp = warmUpTime().dividedBy(3);
     }
-  }
-
-  private static void warmUp(List<EverydaySeries> all, Row row, Duration each) throws IOException {
-    if (each.isPositive()) {
+    for (Row row : rows) {
       for (EverydaySeries series : all) {
-        row.load().run(series.port(), each);
+        series.warmUp(row, options.rowWarmUpOr(Duration.ZERO));
       }
+      compare(all, row, redisPort);
     }
+    all.forEach(series -> series.writeTo(report));
   }
 
   private void compare(List<EverydaySeries> all, Row row, int redisPort) throws IOException {
     for (int round = 0; round < options.rounds(); round++) {
-      var redis = row.load().run(redisPort, roundTime());
-      if (redis.errors() > 0) {
-        throw new BenchException(row + " failed on Redis: " + redis.lastError());
-      }
+      double redis = redisRate(row, row.load(), redisPort);
+      // PUBLISH is not logged, so WAITAOF would return at once.
+      OptionalDouble durable =
+          row.isRead() || row.name().equals("PUBLISH")
+              ? OptionalDouble.empty()
+              : OptionalDouble.of(redisRate(row, withWaitAof(row.load()), redisPort));
       for (EverydaySeries series : round % 2 == 0 ? all : all.reversed()) {
-        series.addRound(row, roundTime(), redis.perSecond());
+        series.addRound(row, roundTime(), redis, durable);
       }
     }
     all.forEach(series -> series.print(row));
+  }
+
+  /** Makes each request wait for the fsyncs of the master and one replica, as a quorum does. */
+  private static RepeatedRequest withWaitAof(RepeatedRequest load) {
+    List<List<String>> commands = new ArrayList<>(load.commands());
+    commands.add(List.of("WAITAOF", "1", "1", "0"));
+    return new RepeatedRequest(load.clients(), load.reconnects(), commands);
+  }
+
+  private double redisRate(Row row, RepeatedRequest load, int port) throws IOException {
+    RepeatedRequest.Result result = load.run(port, roundTime());
+    if (result.errors() > 0) {
+      throw new BenchException(row + " failed on Redis: " + result.lastError());
+    }
+    return result.perSecond();
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.bench;
 
+import java.util.OptionalDouble;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.node.training.EverydayMix.Row;
@@ -14,31 +15,55 @@ import java.util.Objects;
 import java.util.function.Predicate;
 import tools.jackson.databind.node.ObjectNode;
 
-/** The rounds of {@link EverydayBenchmark} in one role of one cluster. */
+/** The rounds of {@link EverydayBenchmark} in one mode and role of one cluster. */
 final class EverydaySeries {
   private static final String RATIO = "ratio_to_redis";
 
+  /** Enough for all nodes to learn the mode, and for leases to begin or expire. */
+  private static final Duration MODE_CHANGE_TIME = Duration.ofMillis(200);
+
   private final FlotillaTarget cluster;
   private final List<ProcessHandle> processes;
+  private final String mode;
   private final String role;
   private final int portIndex;
   private final Map<Row, Rounds> figures = new LinkedHashMap<>();
   private final Map<Row, Long> errors = new HashMap<>();
 
   /** The index refers to {@link FlotillaTarget#leaderAndFollowerPorts}. */
-  EverydaySeries(FlotillaTarget cluster, String role, int portIndex) {
+  EverydaySeries(FlotillaTarget cluster, String mode, String role, int portIndex) {
     this.cluster = cluster;
     this.processes = cluster.processes();
+    this.mode = mode;
     this.role = role;
     this.portIndex = portIndex;
   }
 
-  int port() {
+  boolean isOf(FlotillaTarget target) {
+    return cluster.equals(target);
+  }
+
+  void warmUp(Row row, Duration duration) throws IOException {
+    if (duration.isPositive()) {
+      row.load().run(prepare(row), duration);
+    }
+  }
+
+  /** Selects the mode, and returns the port. */
+  private int prepare(Row row) throws IOException {
+    if (!cluster.localReads().equals(mode)) {
+      cluster.setLocalReads(mode);
+      row.load().run(port(), MODE_CHANGE_TIME);
+    }
+    return port();
+  }
+
+  private int port() {
     return cluster.leaderAndFollowerPorts().get(portIndex);
   }
 
-  void addRound(Row row, Duration duration, double redisPerSecond) throws IOException {
-    int port = port();
+  void addRound(Row row, Duration duration, double redisPerSecond, OptionalDouble waitAofPerSecond) throws IOException {
+    int port = prepare(row);
     double cpuSecondsBefore = ProcessStats.totalCpuSeconds(processes);
     RepeatedRequest.Result result = row.load().run(port, duration);
     double cpuSeconds = ProcessStats.totalCpuSeconds(processes) - cpuSecondsBefore;
@@ -46,6 +71,11 @@ final class EverydaySeries {
     rounds.add("per_second", result.perSecond());
     rounds.add("redis_per_second", redisPerSecond);
     rounds.add(RATIO, result.perSecond() / redisPerSecond);
+    waitAofPerSecond.ifPresent(
+        rate -> {
+          rounds.add("waitaof_per_second", rate);
+          rounds.add("ratio_to_waitaof", result.perSecond() / rate);
+        });
     rounds.add("cpu_micros", cpuSeconds * 1e6 / result.requests());
     errors.merge(row, result.errors(), Long::sum);
     if (result.errors() > 0) {
@@ -56,7 +86,7 @@ final class EverydaySeries {
   void print(Row row) {
     System.out.printf(
         "%s, local reads %s, %s, %s: %s of Redis%n",
-        cluster.name(), cluster.localReads(), role, row, Report.ratio(ratio(row)));
+        cluster.name(), mode, role, row, Report.ratio(ratio(row)));
   }
 
   /** Adds each request's row, and the geometric means of their median ratios. */
@@ -84,7 +114,7 @@ final class EverydaySeries {
         .row()
         .put("load", load)
         .put("target", cluster.name())
-        .put("local_reads", cluster.localReads())
+        .put("local_reads", mode)
         .put("at", role);
   }
 }

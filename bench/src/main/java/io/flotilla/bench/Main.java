@@ -24,6 +24,7 @@ import picocli.CommandLine.Mixin;
       IdleBenchmark.class,
       SizeBenchmark.class,
       DatasetBenchmark.class,
+      TailBenchmark.class,
       ShardsBenchmark.class,
       LatencyBenchmark.class,
       ScaleOutBenchmark.class,

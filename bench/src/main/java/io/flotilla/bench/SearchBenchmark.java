@@ -83,25 +83,35 @@ final class SearchBenchmark implements Callable<Integer> {
           "Any of tags, text, vectors, failover and restart. The last two use the indexes of the others. Default: all.")
   private List<String> parts = new ArrayList<>(PARTS);
 
+  @Option(
+      names = "--against",
+      paramLabel = "DIR",
+      description = "Also measure another build's indexing, and its queries in alternating turns.")
+  private @Nullable Path other;
+
   @Override
   public Integer call() throws IOException {
     int tagged = size(documents, options.quick() ? MIN_DOCUMENTS : 100_000);
     List<Corpus> corpora = corpora(tagged);
+    Path launcher = other == null ? null : FlotillaTarget.launcherIn(other);
     Report report = new Report(tagged >= LARGE ? "search-large" : "search", Map.of());
     report.flag("arguments", String.join(" ", spec.commandLine().getParseResult().originalArgs()));
     report.flag("shards", shards);
     report.flag("seconds per measurement", duration().toMillis() / 1000.0);
     report.flag("seconds of warm-up of each row", warmUp().toSeconds());
     try (Workspace workspace = new Workspace();
-        FlotillaTarget cluster = FlotillaTarget.startPlain(workspace, shards)) {
-      warmUpIndexing(workspace, cluster, Math.min(tagged, WARM_UP_DOCUMENTS));
+        FlotillaTarget cluster = FlotillaTarget.startPlain(workspace, shards);
+        FlotillaTarget theirs =
+            launcher == null ? null : FlotillaTarget.startPlain(workspace, shards, "other", launcher)) {
+      List<FlotillaTarget> clusters = theirs == null ? List.of(cluster) : List.of(cluster, theirs);
+      warmUpIndexing(workspace, clusters, Math.min(tagged, WARM_UP_DOCUMENTS));
       for (Corpus corpus : corpora) {
-        compare(workspace, cluster, corpus, report);
+        compare(workspace, clusters, corpus, report);
       }
       recover(cluster, corpora, report);
     }
     System.out.println();
-    report.printRows("documents", "measure", "flotilla", "lucene");
+    report.printRows("documents", "measure", "flotilla", "lucene", "other");
     report.write(options.results());
     return 0;
   }
@@ -142,36 +152,55 @@ final class SearchBenchmark implements Callable<Integer> {
     return options.rowWarmUp();
   }
 
-  private static void warmUpIndexing(Workspace workspace, FlotillaTarget cluster, int size)
+  private static void warmUpIndexing(Workspace workspace, List<FlotillaTarget> clusters, int size)
       throws IOException {
     Corpus corpus = new Corpus("warm-up", size, 0, null);
-    try (ClusterIndex ours = new ClusterIndex(cluster, corpus);
-        MeasuredIndex alone = new LuceneAlone(workspace.directory(corpus.name()), corpus)) {
-      ours.load();
-      ours.flushAll();
+    try (MeasuredIndex alone = new LuceneAlone(workspace.directory(corpus.name()), corpus)) {
       alone.load();
-      ours.settle();
+    }
+    for (FlotillaTarget cluster : clusters) {
+      try (ClusterIndex index = new ClusterIndex(cluster, corpus)) {
+        index.load();
+        index.flushAll();
+        index.settle();
+      }
     }
   }
 
-  private void compare(Workspace workspace, FlotillaTarget cluster, Corpus corpus, Report report)
+  private void compare(
+      Workspace workspace, List<FlotillaTarget> clusters, Corpus corpus, Report report)
       throws IOException {
-    try (MeasuredIndex ours = new ClusterIndex(cluster, corpus);
+    try (MeasuredIndex ours = new ClusterIndex(clusters.getFirst(), corpus);
+        MeasuredIndex theirs =
+            clusters.size() > 1 ? new ClusterIndex(clusters.getLast(), corpus) : null;
         MeasuredIndex alone = new LuceneAlone(workspace.directory(corpus.name()), corpus)) {
       // One JVM compiles its code in a third of the time of three.
-      Map<String, Double> baseline =
-          new IndexMeasurement(alone, corpus, warmUp().dividedBy(3), duration()).run();
+      Map<String, Double> baseline = measure(List.of(alone), corpus, warmUp().dividedBy(3)).getFirst();
+      List<MeasuredIndex> indexes = theirs == null ? List.of(ours) : List.of(ours, theirs);
+      List<Map<String, Double>> figures = measure(indexes, corpus, warmUp());
       String label = String.format(Locale.ROOT, "%,d with %s", corpus.size(), corpus.name());
-      new IndexMeasurement(ours, corpus, warmUp(), duration())
-          .run()
-          .forEach((measure, value) ->
-              add(report, label, measure, value).put("lucene", baseline.get(measure)));
-      ours.settle();
+      for (Map.Entry<String, Double> figure : figures.getFirst().entrySet()) {
+        String measure = figure.getKey();
+        ObjectNode row = add(report, label, measure, figure.getValue());
+        row.put("lucene", baseline.get(measure));
+        if (theirs != null) {
+          row.put("other", figures.getLast().get(measure));
+        }
+      }
+      for (MeasuredIndex index : indexes) {
+        index.settle();
+      }
     }
     Vectors vectors = corpus.vectors();
     if (vectors != null) {
       report.flag("vectors", vectors.description());
     }
+  }
+
+  private List<Map<String, Double>> measure(
+      List<MeasuredIndex> indexes, Corpus corpus, Duration warmUp) throws IOException {
+    return IndexMeasurement.run(
+        indexes.stream().map(each -> new IndexMeasurement(each, corpus, warmUp, duration())).toList());
   }
 
   private void recover(FlotillaTarget cluster, List<Corpus> corpora, Report report) {

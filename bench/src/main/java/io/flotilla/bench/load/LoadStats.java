@@ -1,5 +1,6 @@
 package io.flotilla.bench.load;
 
+import java.util.List;
 import java.util.Collections;
 import java.util.Map;
 import java.util.TreeMap;
@@ -17,6 +18,11 @@ public final class LoadStats {
 
   private final Histogram micros = new Histogram(MAX_MICROS, 3);
   private final Map<String, Long> errors = new TreeMap<>();
+  private final SlowPeriods slowRequests = new SlowPeriods(TimeUnit.MILLISECONDS.toNanos(5));
+
+  /** A send is up to a millisecond late even on an idle host. */
+  private final SlowPeriods lateSends = new SlowPeriods(TimeUnit.MILLISECONDS.toNanos(2));
+
   private long errorCount;
   private long startNanos;
   private long endNanos;
@@ -33,10 +39,12 @@ public final class LoadStats {
 
   void recordSend(long dueNanos, long nowNanos) {
     sendDelayNanos = Math.max(sendDelayNanos, nowNanos - dueNanos);
+    lateSends.add(dueNanos, nowNanos);
   }
 
   void recordLatency(long dueNanos, long nowNanos) {
     micros.recordValue(Math.clamp((nowNanos - dueNanos) / 1000, 0, MAX_MICROS));
+    slowRequests.add(dueNanos, nowNanos);
   }
 
   void recordWrite(long nowNanos) {
@@ -80,6 +88,16 @@ public final class LoadStats {
   /** Returns how far the generator fell behind its schedule at worst. */
   public double sendDelayMillis() {
     return sendDelayNanos / 1e6;
+  }
+
+  /** Returns the periods in which requests took more than 5 ms. */
+  public List<SlowPeriods.Period> slowRequests() {
+    return slowRequests.toList();
+  }
+
+  /** Returns the periods in which the generator was behind its schedule. */
+  public List<SlowPeriods.Period> lateSends() {
+    return lateSends.toList();
   }
 
   public long errorCount() {

@@ -8,6 +8,7 @@ final class EverydayTables {
   static final String BENCHMARK = "everyday";
   static final String RATIO = "ratio_to_redis";
 
+  private static final String WAITAOF_RATIO = "ratio_to_waitaof";
   static final List<Page> PAGES =
       List.of(
           new Page("README.md", List.of(new Page.Block(BENCHMARK, Headlines::everyday))),
@@ -52,7 +53,20 @@ final class EverydayTables {
       }
       table.row(cells.toArray(String[]::new));
     }
+    addWaitAofRows(table, all, columns);
     return table.below(
         "**" + title + ",** as ratios to Redis. Errors: " + all.total("errors") + ".\n");
+  }
+
+  private static void addWaitAofRows(Table table, Rows all, List<Rows> columns) {
+    for (String load : all.values("load")) {
+      Rows first = columns.getFirst().where("load", load);
+      if (first.has(WAITAOF_RATIO)) {
+        List<String> cells = new ArrayList<>(List.of(load + "; Redis with WAITAOF"));
+        cells.add(first.rounds("waitaof_per_second").inThousands().format(1));
+        columns.forEach(each -> cells.add(each.where("load", load).rounds(WAITAOF_RATIO).format(2)));
+        table.row(cells.toArray(String[]::new));
+      }
+    }
   }
 }

@@ -1,5 +1,6 @@
 package io.flotilla.bench.search;
 
+import java.util.ArrayList;
 import io.flotilla.bench.server.BenchException;
 import java.io.IOException;
 import java.time.Duration;
@@ -20,6 +21,8 @@ public final class IndexMeasurement {
   /** A prime that spreads consecutive requests over the documents. */
   private static final long STRIDE = 7919;
 
+  private static final int TURNS = 8;
+
   private interface Request {
     void run(int sequence) throws IOException;
   }
@@ -38,8 +41,41 @@ public final class IndexMeasurement {
     this.duration = duration;
   }
 
-  /** Returns the figures by their descriptions, which include their units. */
-  public Map<String, Double> run() throws IOException {
+  /**
+   * Measures indexes of one corpus. They load one after another, and alternate in each query.
+   *
+   * @return the figures of each index by their descriptions, which include their units
+   */
+  public static List<Map<String, Double>> run(List<IndexMeasurement> all) throws IOException {
+    List<List<Query>> queries = new ArrayList<>();
+    for (IndexMeasurement each : all) {
+      each.load();
+      queries.add(each.queries());
+    }
+    IndexMeasurement first = all.getFirst();
+    for (int i = 0; i < queries.getFirst().size(); i++) {
+      int kind = i;
+      List<Query> alike = queries.stream().map(each -> each.get(kind)).toList();
+      alternate(alike, first.warmUp);
+      alike.forEach(query -> query.nanos.reset());
+      alternate(alike, first.duration);
+      alike.forEach(Query::addFigures);
+    }
+    for (IndexMeasurement each : all) {
+      each.measureRecall();
+    }
+    return all.stream().map(each -> each.figures).toList();
+  }
+
+  private static void alternate(List<Query> queries, Duration each) throws IOException {
+    for (int turn = 0; turn < TURNS; turn++) {
+      for (Query query : turn % 2 == 0 ? queries : queries.reversed()) {
+        query.repeat(each.dividedBy(TURNS));
+      }
+    }
+  }
+
+  private void load() throws IOException {
     long start = System.nanoTime();
     index.load();
     figures.put(
@@ -48,30 +84,42 @@ public final class IndexMeasurement {
     figures.put(
         "File bytes per document of " + Math.round(corpus.valueBytes()) + " bytes",
         (double) index.fileBytes() / corpus.size());
-    Vectors vectors = corpus.vectors();
-    if (vectors != null) {
-      nearest(vectors);
-    } else if (corpus.words() > 0) {
-      time(
-          "Search for two words",
-          i -> {},
-          i -> requirePage(index.findWords(Corpus.word(1 + i % 20), Corpus.word(21 + i % 47))));
-    } else {
-      time("Search by tag", i -> {}, i -> requireFound(document(i), document(i)));
-      time(
-          "Search by tag after each write",
-          i -> index.replace(document(i), corpus.size() + i),
-          i -> requireFound(document(i), corpus.size() + i));
-    }
-    return figures;
   }
 
-  private void nearest(Vectors vectors) throws IOException {
-    List<float[]> queries =
-        IntStream.range(corpus.size(), corpus.size() + QUERIES).mapToObj(vectors::get).toList();
+  private List<Query> queries() {
+    Vectors vectors = corpus.vectors();
+    if (vectors != null) {
+      List<float[]> queries = queryVectors(vectors);
+      return List.of(
+          new Query(
+              "KNN 10", i -> {}, i -> requirePage(index.findNearest(queries.get(i % QUERIES)))));
+    } else if (corpus.words() > 0) {
+      return List.of(
+          new Query(
+              "Search for two words",
+              i -> {},
+              i -> requirePage(index.findWords(Corpus.word(1 + i % 20), Corpus.word(21 + i % 47)))));
+    }
+    return List.of(
+        new Query("Search by tag", i -> {}, i -> requireFound(document(i), document(i))),
+        new Query(
+            "Search by tag after each write",
+            i -> index.replace(document(i), corpus.size() + i),
+            i -> requireFound(document(i), corpus.size() + i)));
+  }
+
+  private List<float[]> queryVectors(Vectors vectors) {
+    return IntStream.range(corpus.size(), corpus.size() + QUERIES).mapToObj(vectors::get).toList();
+  }
+
+  private void measureRecall() throws IOException {
+    Vectors vectors = corpus.vectors();
+    if (vectors == null) {
+      return;
+    }
+    List<float[]> queries = queryVectors(vectors);
     List<Set<Integer>> exact =
         vectors.exactNeighbors(queries, corpus.size(), MeasuredIndex.RESULTS);
-    time("KNN 10", i -> {}, i -> requirePage(index.findNearest(queries.get(i % QUERIES))));
     long found = 0;
     for (int i = 0; i < QUERIES; i++) {
       found +=
@@ -100,12 +148,22 @@ public final class IndexMeasurement {
     }
   }
 
-  private void time(String name, Request untimed, Request timed) throws IOException {
-    Histogram nanos = new Histogram(3);
-    int sequence = 0;
-    for (Duration phase : List.of(warmUp, duration)) {
-      nanos.reset();
-      long end = System.nanoTime() + phase.toNanos();
+  /** One kind of query, and its latencies. */
+  private final class Query {
+    private final String name;
+    private final Request untimed;
+    private final Request timed;
+    private final Histogram nanos = new Histogram(3);
+    private int sequence;
+
+    Query(String name, Request untimed, Request timed) {
+      this.name = name;
+      this.untimed = untimed;
+      this.timed = timed;
+    }
+
+    void repeat(Duration time) throws IOException {
+      long end = System.nanoTime() + time.toNanos();
       do {
         untimed.run(sequence);
         long start = System.nanoTime();
@@ -113,7 +171,10 @@ public final class IndexMeasurement {
         nanos.recordValue(System.nanoTime() - start);
       } while (System.nanoTime() - end < 0);
     }
-    figures.put(name + ": p50, ms", nanos.getValueAtPercentile(50) / 1e6);
-    figures.put(name + ": p99, ms", nanos.getValueAtPercentile(99) / 1e6);
+
+    void addFigures() {
+      figures.put(name + ": p50, ms", nanos.getValueAtPercentile(50) / 1e6);
+      figures.put(name + ": p99, ms", nanos.getValueAtPercentile(99) / 1e6);
+    }
   }
 }

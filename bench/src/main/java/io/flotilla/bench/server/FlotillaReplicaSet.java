@@ -1,5 +1,7 @@
 package io.flotilla.bench.server;
 
+import org.jspecify.annotations.Nullable;
+import java.nio.file.Path;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Health;
 import java.time.Duration;
@@ -18,8 +20,14 @@ public final class FlotillaReplicaSet implements ReplicaSet {
 
   /** Starts the nodes and waits until the cluster is healthy. */
   public FlotillaReplicaSet(Workspace workspace, int nodes) {
+    this(workspace, nodes, null);
+  }
+
+  /** The same with another build's {@code bin/flotilla}, or with this one's if that is null. */
+  public FlotillaReplicaSet(Workspace workspace, int nodes, @Nullable Path launcher) {
     gcLogs = new GcLogs(workspace.directory("gc"));
     cluster = FlotillaTarget.prepareOneShard(workspace, nodes, gcLogs.jvmFlag());
+    cluster.setLauncher(launcher);
     try {
       cluster.upPlain();
       cluster.awaitHealthy();
@@ -28,6 +36,10 @@ public final class FlotillaReplicaSet implements ReplicaSet {
       cluster.close();
       throw e;
     }
+  }
+
+  public List<ProcessHandle> processes() {
+    return cluster.processes();
   }
 
   /** Runs a command of the CLI, which must succeed. */

@@ -192,6 +192,10 @@ public final class FlotillaTarget implements Target {
     }
   }
 
+  void setLauncher(@Nullable Path launcher) {
+    cluster.setLauncher(launcher);
+  }
+
   /** Starts a new cluster with plain ports. */
   void upPlain() {
     cluster.setPlainPorts(true);

@@ -122,9 +122,12 @@ final class PublishTest {
         ObjectNode row = report.withArray("/rows").addObject().put("target", target);
         row.put("local_reads", mode).put("at", "leader").put("ratio_to_redis", ratio);
         report.withArray("/rows").add(row.deepCopy().put("load", "Geometric mean"));
-        ObjectNode rounds = row.put("load", "GET").put("errors", 1).putObject("rounds");
+        ObjectNode rounds = row.put("load", "SET").put("errors", 1).putObject("rounds");
         rounds.putArray("ratio_to_redis").add(0).add(ratio).add(9);
         rounds.putArray("redis_per_second").add(1000).add(2000).add(3000);
+        row.put("ratio_to_waitaof", 2 * ratio);
+        rounds.putArray("ratio_to_waitaof").add(0).add(2 * ratio).add(9);
+        rounds.putArray("waitaof_per_second").add(500).add(1000).add(1500);
       }
     }
 
@@ -134,8 +137,9 @@ final class PublishTest {
         .containsSubsequence(
             "**Three shards,** as ratios to Redis. Errors: 2.",
             "| At a leader | At a leader, local reads `replicas` |",
-            "| GET | 2.0 (1.0–3.0) | 3.00 (0.00–9.00) | 4.00 (0.00–9.00) |",
-            "| Geometric mean | n/a | **3.00** | **4.00** |");
+            "| SET | 2.0 (1.0–3.0) | 3.00 (0.00–9.00) | 4.00 (0.00–9.00) |",
+            "| Geometric mean | n/a | **3.00** | **4.00** |",
+            "| SET; Redis with WAITAOF | 1.0 (0.5–1.5) | 6.00 (0.00–9.00) | 8.00 (0.00–9.00) |");
     assertThat(Files.readString(root.resolve("README.md")))
         .containsSubsequence(
             "| At a leader | 1.00 | 3.00 |",
