@@ -39,6 +39,9 @@ public final class HeapTrimmer {
   /** A load has ended if the allocation rate is below this share of its peak. */
   private static final double ENDED_LOAD_SHARE = 0.25;
 
+  /** It must also be below this, which a follower exceeds with a few thousand writes a second. */
+  private static final long ENDED_LOAD_BYTES_PER_SECOND = 4L << 20;
+
   /** The peak is that of a moving average over about this many ticks. */
   private static final int SMOOTHING_TICKS = 10;
 
@@ -126,7 +129,7 @@ public final class HeapTrimmer {
     }
     boolean countsGrowth =
         lastNanos - busyNanos >= MIN_IDLE_TIME.toNanos()
-            && (rate <= peakRate * ENDED_LOAD_SHARE
+            && (rate <= Math.min(peakRate * ENDED_LOAD_SHARE, ENDED_LOAD_BYTES_PER_SECOND)
                 || elapsedNanos >= STEADY_LOAD_INTERVAL.toNanos());
     long growth = countsGrowth ? collector.committedBytes() - trimmedHeapBytes : 0;
     long change = Math.max(growth, peakDataBytes - data);

@@ -3,20 +3,28 @@ package io.flotilla.node.timing;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Runs periodic tasks on one thread, at aligned {@link Ticks}. A task can have a longer period for
- * an idle node; when the node wakes, the tasks that are overdue by their normal period run at once.
- * A task that fails is logged and runs again. Thread-safe.
+ * Runs periodic tasks on one thread. A task can have a longer period for an idle node; when the
+ * node wakes, the tasks that are overdue by their normal period run at once. A task that fails is
+ * logged and runs again. Thread-safe.
+ *
+ * <p>On an idle node, the tasks share their wakeups at aligned {@link Ticks}. On an active one,
+ * each has its own random phase, because together they would keep the CPUs from requests for
+ * several milliseconds.
  */
 public final class Ticker implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(Ticker.class);
 
   private static final long MAX_SLEEP_NANOS = Duration.ofMinutes(1).toNanos();
+
+  /** Tasks with a shorter period are always aligned. */
+  public static final Duration MIN_SPREAD_PERIOD = Duration.ofMillis(50);
 
   /** The work of one run. */
   public interface Task {
@@ -100,6 +108,7 @@ public final class Ticker implements AutoCloseable {
     private final long idlePeriodNanos;
     private final String description;
     private final Task task;
+    private final long phaseNanos;
     private long activeDueNanos = nanoTime.getAsLong();
     private long idleDueNanos = activeDueNanos;
 
@@ -108,6 +117,10 @@ public final class Ticker implements AutoCloseable {
       this.idlePeriodNanos = idlePeriod.toNanos();
       this.description = description;
       this.task = task;
+      this.phaseNanos =
+          period.compareTo(MIN_SPREAD_PERIOD) < 0
+              ? 0
+              : ThreadLocalRandom.current().nextLong(periodNanos);
     }
 
     long dueNanos(boolean idle) {
@@ -123,7 +136,7 @@ public final class Ticker implements AutoCloseable {
         }
       }
       long endNanos = nanoTime.getAsLong();
-      activeDueNanos = Ticks.next(endNanos, periodNanos);
+      activeDueNanos = Ticks.next(endNanos - phaseNanos, periodNanos) + phaseNanos;
       idleDueNanos = Ticks.next(endNanos, idlePeriodNanos);
     }
   }

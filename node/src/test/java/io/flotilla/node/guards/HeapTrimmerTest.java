@@ -96,6 +96,19 @@ final class HeapTrimmerTest {
     assertThat(trimsWhenIdle()).isTrue();
   }
 
+  @Test
+  void lightLoadAfterAHeavyOneIsNotInterrupted() {
+    trimTo(100);
+    for (int i = 0; i < 60; i++) {
+      assertThat(trimsUnderLoad()).isFalse();
+    }
+    collector.committed = 400 * MIB;
+    for (int i = 0; i < 600; i++) {
+      assertThat(trimsAfter(HeapTrimmer.PERIOD, 4)).isFalse();
+    }
+    assertThat(trimsWhenIdle()).isTrue();
+  }
+
   private void growUnderLightLoad() {
     trimTo(100);
     collector.committed = 400 * MIB;

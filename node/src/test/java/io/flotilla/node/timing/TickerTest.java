@@ -32,6 +32,25 @@ final class TickerTest {
   }
 
   @Test
+  void slowTasksShareWakeupsOnlyOnAnIdleNode() {
+    long second = Duration.ofSeconds(1).toNanos();
+    for (int i = 0; i < 20; i++) {
+      ticker.every(Duration.ofSeconds(1), "test", () -> runs.add(now));
+    }
+    runUntil(3 * second);
+    runs.clear();
+    runUntil(5 * second);
+    assertThat(runs).hasSize(40);
+    assertThat(runs.stream().map(nanos -> nanos % second).distinct().count()).isBetween(15L, 20L);
+
+    becomeIdle();
+    runUntil(8 * second);
+    runs.clear();
+    runUntil(9 * second);
+    assertThat(runs).hasSize(20).containsOnly(9 * second);
+  }
+
+  @Test
   void idleNodeRunsRarelyAndResumesAtOnce() {
     ticker.every(PERIOD, Duration.ofNanos(1000), "test", () -> runs.add(now));
     becomeIdle();
