@@ -1,7 +1,5 @@
 package io.flotilla.bench;
 
-import io.flotilla.node.training.RepeatedRequest;
-import java.util.OptionalDouble;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.RedisPrograms;
@@ -9,12 +7,14 @@ import io.flotilla.bench.server.RedisReplicaSet;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.node.training.EverydayMix;
 import io.flotilla.node.training.EverydayMix.Row;
+import io.flotilla.node.training.RepeatedRequest;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalDouble;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;

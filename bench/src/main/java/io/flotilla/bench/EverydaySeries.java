@@ -1,6 +1,5 @@
 package io.flotilla.bench;
 
-import java.util.OptionalDouble;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
 import io.flotilla.node.training.EverydayMix.Row;
@@ -12,6 +11,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.OptionalDouble;
 import java.util.function.Predicate;
 import tools.jackson.databind.node.ObjectNode;
 
@@ -62,7 +62,8 @@ final class EverydaySeries {
     return cluster.leaderAndFollowerPorts().get(portIndex);
   }
 
-  void addRound(Row row, Duration duration, double redisPerSecond, OptionalDouble waitAofPerSecond) throws IOException {
+  void addRound(Row row, Duration duration, double redisPerSecond, OptionalDouble waitAofPerSecond)
+      throws IOException {
     int port = prepare(row);
     double cpuSecondsBefore = ProcessStats.totalCpuSeconds(processes);
     RepeatedRequest.Result result = row.load().run(port, duration);
@@ -71,11 +72,10 @@ final class EverydaySeries {
     rounds.add("per_second", result.perSecond());
     rounds.add("redis_per_second", redisPerSecond);
     rounds.add(RATIO, result.perSecond() / redisPerSecond);
-    waitAofPerSecond.ifPresent(
-        rate -> {
-          rounds.add("waitaof_per_second", rate);
-          rounds.add("ratio_to_waitaof", result.perSecond() / rate);
-        });
+    waitAofPerSecond.ifPresent(rate -> {
+      rounds.add("waitaof_per_second", rate);
+      rounds.add("ratio_to_waitaof", result.perSecond() / rate);
+    });
     rounds.add("cpu_micros", cpuSeconds * 1e6 / result.requests());
     errors.merge(row, result.errors(), Long::sum);
     if (result.errors() > 0) {

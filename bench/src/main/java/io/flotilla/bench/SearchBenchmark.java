@@ -102,7 +102,9 @@ final class SearchBenchmark implements Callable<Integer> {
     try (Workspace workspace = new Workspace();
         FlotillaTarget cluster = FlotillaTarget.startPlain(workspace, shards);
         FlotillaTarget theirs =
-            launcher == null ? null : FlotillaTarget.startPlain(workspace, shards, "other", launcher)) {
+            launcher == null
+                ? null
+                : FlotillaTarget.startPlain(workspace, shards, "other", launcher)) {
       List<FlotillaTarget> clusters = theirs == null ? List.of(cluster) : List.of(cluster, theirs);
       warmUpIndexing(workspace, clusters, Math.min(tagged, WARM_UP_DOCUMENTS));
       for (Corpus corpus : corpora) {
@@ -175,7 +177,8 @@ final class SearchBenchmark implements Callable<Integer> {
             clusters.size() > 1 ? new ClusterIndex(clusters.getLast(), corpus) : null;
         MeasuredIndex alone = new LuceneAlone(workspace.directory(corpus.name()), corpus)) {
       // One JVM compiles its code in a third of the time of three.
-      Map<String, Double> baseline = measure(List.of(alone), corpus, warmUp().dividedBy(3)).getFirst();
+      Map<String, Double> baseline =
+          measure(List.of(alone), corpus, warmUp().dividedBy(3)).getFirst();
       List<MeasuredIndex> indexes = theirs == null ? List.of(ours) : List.of(ours, theirs);
       List<Map<String, Double>> figures = measure(indexes, corpus, warmUp());
       String label = String.format(Locale.ROOT, "%,d with %s", corpus.size(), corpus.name());
@@ -200,7 +203,9 @@ final class SearchBenchmark implements Callable<Integer> {
   private List<Map<String, Double>> measure(
       List<MeasuredIndex> indexes, Corpus corpus, Duration warmUp) throws IOException {
     return IndexMeasurement.run(
-        indexes.stream().map(each -> new IndexMeasurement(each, corpus, warmUp, duration())).toList());
+        indexes.stream()
+            .map(each -> new IndexMeasurement(each, corpus, warmUp, duration()))
+            .toList());
   }
 
   private void recover(FlotillaTarget cluster, List<Corpus> corpora, Report report) {

@@ -166,18 +166,17 @@ final class TailBenchmark implements Callable<Integer> {
       byCause.computeIfAbsent(timeline.causeOf(period), first -> new ArrayList<>()).add(period);
     }
     double requests = stats.perSecond() * stats.seconds();
-    byCause.forEach(
-        (cause, periods) ->
-            report
-                .row()
-                .put("target", target)
-                .put("cause", cause.toString())
-                .put("pauses", periods.size())
-                .put(
-                    "percent_of_requests",
-                    100 * periods.stream().mapToLong(Period::requests).sum() / requests)
-                .put(
-                    "longest_millis",
-                    periods.stream().mapToLong(Period::longestNanos).max().orElseThrow() / 1e6));
+    byCause.forEach((cause, periods) ->
+        report
+            .row()
+            .put("target", target)
+            .put("cause", cause.toString())
+            .put("pauses", periods.size())
+            .put(
+                "percent_of_requests",
+                100 * periods.stream().mapToLong(Period::requests).sum() / requests)
+            .put(
+                "longest_millis",
+                periods.stream().mapToLong(Period::longestNanos).max().orElseThrow() / 1e6));
   }
 }

@@ -41,10 +41,9 @@ public final class Timeline {
   private static long overlap(NavigableMap<Long, Long> ends, Period period) {
     return ends.headMap(period.endNanos(), false).descendingMap().entrySet().stream()
         .takeWhile(each -> each.getValue() > period.startNanos())
-        .mapToLong(
-            each ->
-                Math.min(each.getValue(), period.endNanos())
-                    - Math.max(each.getKey(), period.startNanos()))
+        .mapToLong(each ->
+            Math.min(each.getValue(), period.endNanos())
+                - Math.max(each.getKey(), period.startNanos()))
         .sum();
   }
 }

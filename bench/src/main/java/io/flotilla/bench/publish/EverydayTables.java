@@ -64,7 +64,8 @@ final class EverydayTables {
       if (first.has(WAITAOF_RATIO)) {
         List<String> cells = new ArrayList<>(List.of(load + "; Redis with WAITAOF"));
         cells.add(first.rounds("waitaof_per_second").inThousands().format(1));
-        columns.forEach(each -> cells.add(each.where("load", load).rounds(WAITAOF_RATIO).format(2)));
+        columns.forEach(
+            each -> cells.add(each.where("load", load).rounds(WAITAOF_RATIO).format(2)));
         table.row(cells.toArray(String[]::new));
       }
     }

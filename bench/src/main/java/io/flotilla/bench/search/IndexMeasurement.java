@@ -1,9 +1,9 @@
 package io.flotilla.bench.search;
 
-import java.util.ArrayList;
 import io.flotilla.bench.server.BenchException;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -98,7 +98,8 @@ public final class IndexMeasurement {
           new Query(
               "Search for two words",
               i -> {},
-              i -> requirePage(index.findWords(Corpus.word(1 + i % 20), Corpus.word(21 + i % 47)))));
+              i ->
+                  requirePage(index.findWords(Corpus.word(1 + i % 20), Corpus.word(21 + i % 47)))));
     }
     return List.of(
         new Query("Search by tag", i -> {}, i -> requireFound(document(i), document(i))),

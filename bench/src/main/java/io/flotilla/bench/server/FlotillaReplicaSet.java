@@ -1,14 +1,14 @@
 package io.flotilla.bench.server;
 
-import org.jspecify.annotations.Nullable;
-import java.nio.file.Path;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Health;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /** A cluster that starts with one shard, and has default settings, plain ports and GC logs. */
 public final class FlotillaReplicaSet implements ReplicaSet {
