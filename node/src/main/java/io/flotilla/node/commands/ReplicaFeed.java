@@ -165,8 +165,17 @@ final class ReplicaFeed implements SessionFeature {
   /** Handles REPLCONF ACK. */
   void acknowledge(long offset) {
     if (offset >= 0 && unreportedOffset.getAndSet(offset) == NO_OFFSET) {
-      withLink(started -> started.acknowledge(unreportedOffset.getAndSet(NO_OFFSET)));
+      withLink(this::reportOffsets);
     }
+  }
+
+  /** The offset stays set while this thread waits for the stream's lock, so no other starts. */
+  private void reportOffsets(ReplicaLink started) {
+    long offset;
+    do {
+      offset = unreportedOffset.get();
+      started.acknowledge(offset);
+    } while (!unreportedOffset.compareAndSet(offset, NO_OFFSET));
   }
 
   @Override

@@ -129,18 +129,10 @@ public final class ChangeRecorder implements WriteListener {
     }
     switch (Propagation.of(command)) {
       case STATE -> recordStates();
-      case COMMAND -> {
-        switch (command.group()) {
-          case "json" -> pending.require(RedisModule.JSON.redisName());
-          case "bf", "cf", "cms" -> pending.require(RedisModule.BLOOM.redisName());
-          default -> {}
-        }
-        pending.addCommand(database, argv);
-      }
-      case REDIS_8_STREAM_COMMAND -> {
-        pending.require(Requirement.REDIS_8_STREAMS);
-        pending.addCommand(database, argv);
-      }
+      case COMMAND -> pending.addCommand(database, argv);
+      case JSON_COMMAND -> recordCommand(database, argv, RedisModule.JSON.redisName());
+      case BLOOM_COMMAND -> recordCommand(database, argv, RedisModule.BLOOM.redisName());
+      case REDIS_8_STREAM_COMMAND -> recordCommand(database, argv, Requirement.REDIS_8_STREAMS);
       case SKETCH -> keys.getFirst().sketch(argv);
       case TTL -> keys.getFirst().ttl();
       case FIELDS -> keys.getFirst().fields(fields);
@@ -148,6 +140,11 @@ public final class ChangeRecorder implements WriteListener {
       case NEW_GROUP -> keys.getFirst().newGroup(argv[3]);
       case STREAM -> streams.forEach(StreamRecords::write);
     }
+  }
+
+  private void recordCommand(int database, byte[][] argv, String requirement) {
+    pending.require(requirement);
+    pending.addCommand(database, argv);
   }
 
   /** A replica lacks the temporary keys of imports, as a backup does. */

@@ -12,6 +12,12 @@ enum Propagation {
   /** The command itself, which depends only on its arguments and keys, and which Redis 7.2 has. */
   COMMAND,
 
+  /** The same for a command of the JSON module. */
+  JSON_COMMAND,
+
+  /** The same for a command of the Bloom module. */
+  BLOOM_COMMAND,
+
   /** The same for a command that only Redis 8.8 has. */
   REDIS_8_STREAM_COMMAND,
 
@@ -60,7 +66,8 @@ enum Propagation {
       case "xreadgroup", "xclaim", "xautoclaim", "xgroup|setid" -> STREAM;
       default ->
           switch (command.group()) {
-            case "json", "bf", "cf", "cms" -> COMMAND;
+            case "json" -> JSON_COMMAND;
+            case "bf", "cf", "cms" -> BLOOM_COMMAND;
             case "topk", "tdigest" -> SKETCH;
             default -> STATE;
           };
