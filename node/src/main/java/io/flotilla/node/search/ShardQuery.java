@@ -17,8 +17,10 @@ import io.flotilla.statemachine.reply.Reply;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
+import java.util.Queue;
 import java.util.concurrent.CancellationException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
@@ -42,8 +44,15 @@ final class ShardQuery {
   /** Completes early if the query is cancelled. */
   private final CompletableFuture<Part> part = new CompletableFuture<>();
 
-  private volatile @Nullable Future<Part> queued;
+  private final Queue<Future<?>> queued = new ConcurrentLinkedQueue<>();
   private final AtomicLong requestBytes = new AtomicLong();
+
+  /** What the stages of a query need. */
+  private record Plan(
+      WorkQueue searchers,
+      SearchRequest request,
+      ReplicaIndex local,
+      CompletableFuture<ShardView> view) {}
 
   ShardQuery(QueryCall call, Reservation memory, HeldViews views) {
     this.views = views;
@@ -80,29 +89,17 @@ final class ShardQuery {
     var unused =
         readIndex.whenComplete((confirmed, notLeader) -> {
           if (notLeader == null) {
-            local.requestView(confirmed, call.slots(), view);
+            start(confirmed, new Plan(searchers, request, local, view));
           } else {
-            view.cancel(false);
+            part.complete(Part.NONE);
           }
         });
-    var unusedStage =
-        view.thenCompose(opened -> enqueue(searchers, request, opened, local))
-            .whenComplete((result, failure) -> {
-              if (failure == null) {
-                part.complete(result);
-              } else {
-                part.completeExceptionally(failure);
-              }
-            });
     try {
       return await(view, request, local);
     } finally {
       cancel();
       view.cancel(false);
-      Future<Part> task = queued;
-      if (task != null) {
-        var unusedDrop = searchers.drop(task);
-      }
+      queued.forEach(searchers::drop);
     }
   }
 
@@ -118,15 +115,45 @@ final class ShardQuery {
     }
   }
 
-  private CompletableFuture<Part> enqueue(
-      WorkQueue searchers, SearchRequest request, ShardView view, ReplicaIndex local) {
-    Supplier<Part> work = () -> search(request, view, local);
+  private void start(long readIndex, Plan plan) {
     Round round = call.round();
+    boolean hasBegun = round != null && round.followsAnother();
+    if (!plan.local.isUpToDate()) {
+      finishWith(plan.view.thenCompose(opened -> enqueue(plan, opened, hasBegun)));
+      plan.local.requestView(readIndex, call.slots(), plan.view);
+      return;
+    }
+    // One thread opens the view and searches it, which saves a handoff.
+    var unused =
+        submit(
+                plan.searchers,
+                hasBegun,
+                () -> {
+                  plan.local.requestViewHere(readIndex, call.slots(), plan.view);
+                  finishWith(
+                      plan.view.isDone()
+                          ? plan.view.thenApply(opened -> search(plan.request, opened, plan.local))
+                          : plan.view.thenCompose(
+                              opened -> enqueue(plan, opened, /* hasBegun= */ true)));
+                  return true;
+                })
+            .exceptionally(part::completeExceptionally);
+  }
+
+  private void finishWith(CompletableFuture<Part> result) {
+    var unused = result.thenApply(part::complete).exceptionally(part::completeExceptionally);
+  }
+
+  private <T> CompletableFuture<T> submit(WorkQueue searchers, boolean hasBegun, Supplier<T> work) {
+    CompletableFuture<T> task =
+        hasBegun ? searchers.submitContinuation(work) : searchers.submit(work);
+    queued.add(task);
+    return task;
+  }
+
+  private CompletableFuture<Part> enqueue(Plan plan, ShardView view, boolean hasBegun) {
     CompletableFuture<Part> task =
-        round != null && round.followsAnother()
-            ? searchers.submitContinuation(work)
-            : searchers.submit(work);
-    queued = task;
+        submit(plan.searchers, hasBegun, () -> search(plan.request, view, plan.local));
     return task.whenComplete((result, failure) -> {
       if (failure instanceof RejectedExecutionException || task.isCancelled()) {
         view.close();

@@ -52,6 +52,9 @@ public final class IndexScheduler {
   /** More than a step opens, because an index that is merging stays open. */
   private static final int MAX_EVICTIONS_PER_STEP = 4;
 
+  /** A thread is not woken for a step that it would start at most this late. */
+  private static final long ALARM_SLACK_NANOS = 1_000_000;
+
   private record Turn(ReplicaIndex index, Due due, long sequence) {}
 
   final IndexResources resources;
@@ -159,6 +162,20 @@ public final class IndexScheduler {
     return true;
   }
 
+  /** Claims an index out of turn, unless another thread has. The caller must release it. */
+  boolean tryClaim(ReplicaIndex index) {
+    lock.lock();
+    try {
+      boolean isFree = claimed.add(index);
+      if (isFree) {
+        dequeue(turns.get(index));
+      }
+      return isFree;
+    } finally {
+      lock.unlock();
+    }
+  }
+
   /** Makes {@link #awaitStep} return false. */
   public void stop() {
     lock.lock();
@@ -259,8 +276,7 @@ public final class IndexScheduler {
     try {
       if (open.size() > MIN_OPEN_INDEXES) {
         for (ReplicaIndex index : open) {
-          if (claimed.add(index)) {
-            dequeue(turns.get(index));
+          if (tryClaim(index)) {
             return index;
           }
         }
@@ -271,7 +287,7 @@ public final class IndexScheduler {
     }
   }
 
-  private void release(ReplicaIndex index) {
+  void release(ReplicaIndex index) {
     boolean needsReconciliation = index.needsReconciliation();
     lock.lock();
     try {
@@ -301,7 +317,8 @@ public final class IndexScheduler {
     queue(urgency).add(turn);
     if (urgency == Urgency.SEARCH) {
       searchesChanged.signal();
-    } else if (alarmNanos == null || nanosUntil(urgency) < alarmNanos - nanoTime.getAsLong()) {
+    } else if (alarmNanos == null
+        || nanosUntil(urgency) < alarmNanos - nanoTime.getAsLong() - ALARM_SLACK_NANOS) {
       backgroundChanged.signal();
     }
   }

@@ -118,6 +118,38 @@ public final class ReplicaIndex {
     }
   }
 
+  /** Whether a view would need no indexing now. */
+  public boolean isUpToDate() {
+    return state instanceof Ready && pending.keyCount() == 0;
+  }
+
+  /**
+   * Like {@link #requestView}, but first tries to open the view on this thread, if the index {@link
+   * #isUpToDate} and no other thread has claimed it. May block.
+   */
+  public void requestViewHere(long readIndex, SlotSet slots, CompletableFuture<ShardView> result) {
+    if (isUpToDate() && scheduler.tryClaim(this)) {
+      try {
+        if (isOpen() && ending == null && readFailure == null) {
+          ViewRequest request = new ViewRequest(readIndex, slots, result);
+          runOrFail(() -> serve(request));
+        }
+      } finally {
+        scheduler.release(this);
+      }
+    }
+    if (!result.isDone()) {
+      requestView(readIndex, slots, result);
+    }
+  }
+
+  /** Leaves maintenance to a later step, because the search starts only when this returns. */
+  private void serve(ViewRequest request) throws IOException {
+    updater.update(requireNonNull(lucene), List.of(request));
+    needsMaintenance = true;
+    scheduleNext();
+  }
+
   /** Has the index rebuilt, because a query could not read its files. */
   public void reportUnreadable(IOException cause) {
     readFailure = cause;

@@ -64,9 +64,21 @@ final class ShardIndexerTest {
   }
 
   @Test
+  void searchOfUnchangedIndexNeedsNoIndexerThread() {
+    CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
+    assertThat(view).isCompleted();
+    assertThat(keysOf(view)).containsExactly("d:{a}1");
+
+    cluster.run("HSET d:{a}2 n 1");
+    view = replica.request(HASHES, SlotSet.ALL);
+    assertThat(view).isNotDone();
+    assertThat(keysOf(view)).containsExactly("d:{a}1", "d:{a}2");
+  }
+
+  @Test
   void searchWaitsForItsReadIndex() {
     CompletableFuture<ShardView> view = new CompletableFuture<>();
-    replica.index(HASHES).requestView(cluster.leader(2).appliedIndex() + 1, SlotSet.ALL, view);
+    replica.index(HASHES).requestViewHere(cluster.leader(2).appliedIndex() + 1, SlotSet.ALL, view);
     replica.settle();
     cluster.run("HSET d:{a}2 n 1");
     assertThat(keysOf(view)).containsExactly("d:{a}1", "d:{a}2");
@@ -169,7 +181,6 @@ final class ShardIndexerTest {
     cluster.apply(replica.shard, new LogEntry.Advance(cluster.nowMillis()));
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
 
-    replica.step();
     replica.step();
 
     assertThat(view).isNotDone();
@@ -409,6 +420,7 @@ final class ShardIndexerTest {
 
   @Test
   void droppedIndexCancelsItsSearchesAndDeletesItsFiles() {
+    cluster.run("HSET d:{a}2 n 1");
     CompletableFuture<ShardView> view = replica.request(HASHES, SlotSet.ALL);
     replica.indexer.define(Map.of());
     assertThat(replica.indexer.uses(replica.directory.resolve("1"))).isTrue();

@@ -110,7 +110,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
 
   CompletableFuture<ShardView> request(long id, SlotSet slots) {
     CompletableFuture<ShardView> view = new CompletableFuture<>();
-    index(id).requestView(cluster.leader(shard).appliedIndex(), slots, view);
+    index(id).requestViewHere(cluster.leader(shard).appliedIndex(), slots, view);
     return view;
   }
 
