@@ -49,8 +49,11 @@ public final class SchedulingDelay {
     pauseReportedUntilNanos = nowNanos;
   }
 
-  /** Call from a {@link io.flotilla.node.timing.Ticker}, with the two periods. */
-  public void sample(long nowNanos, boolean idle) {
+  /**
+   * Call from a {@link io.flotilla.node.timing.Ticker}, with the two periods. Returns the delay, or
+   * 0 if it is tolerated.
+   */
+  public long sample(long nowNanos, boolean idle) {
     long periodNanos = (idle || wasIdle ? IDLE_PERIOD : PERIOD).toNanos();
     long lateNanos = nowNanos - Ticks.next(sampledNanos, periodNanos);
     long delayNanos = lateNanos > TOLERANCE.toNanos() ? lateNanos : 0;
@@ -61,6 +64,7 @@ public final class SchedulingDelay {
     }
     sampledNanos = nowNanos;
     wasIdle = idle;
+    return delayNanos;
   }
 
   private double weightAfter(long nanos) {

@@ -17,6 +17,9 @@ public final class GcPauseMonitor implements AutoCloseable {
   /** GC action for a whole concurrent cycle; its pauses are reported separately. */
   private static final String CONCURRENT_CYCLE = "end of GC cycle";
 
+  private static final List<GarbageCollectorMXBean> ALL =
+      ManagementFactory.getGarbageCollectorMXBeans();
+
   private final List<NotificationEmitter> collectors = new ArrayList<>();
   private final NotificationListener listener;
 
@@ -32,7 +35,7 @@ public final class GcPauseMonitor implements AutoCloseable {
             pauseNanos.accept(nanos);
           }
         };
-    for (GarbageCollectorMXBean each : ManagementFactory.getGarbageCollectorMXBeans()) {
+    for (GarbageCollectorMXBean each : ALL) {
       if (each instanceof NotificationEmitter collector) {
         collector.addNotificationListener(
             listener,
@@ -44,6 +47,15 @@ public final class GcPauseMonitor implements AutoCloseable {
         collectors.add(collector);
       }
     }
+  }
+
+  /** Returns the number of collections so far. Notifications follow it with a delay. */
+  public static long collections() {
+    long count = 0;
+    for (GarbageCollectorMXBean each : ALL) {
+      count += each.getCollectionCount();
+    }
+    return count;
   }
 
   @Override

@@ -24,7 +24,16 @@ public enum LatencyEvent {
           + " those nodes' pauses."),
   GC_PAUSE(
       "Garbage collection paused the node. MEMORY DOCTOR shows whether the heap is"
-          + " too small.");
+          + " too small."),
+  SNAPSHOT_STEP(
+      "Capturing keys for a snapshot kept a shard busy: they were very large, or the node had to"
+          + " wait for a CPU."),
+  LOG_ROLL(
+      "Closing a Raft log segment or creating the next one was slow. Give the node a dedicated"
+          + " disk."),
+  SCHEDULING_DELAY(
+      "The node could not run, although no garbage collection paused it: a CPU quota, swapping,"
+          + " other processes, its own JIT compiler, or a safepoint such as a heap dump.");
 
   private final String advice;
 

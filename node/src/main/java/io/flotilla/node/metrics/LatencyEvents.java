@@ -6,17 +6,21 @@ import java.util.Deque;
 import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
  * Stores recent events that took at least {@code latency-monitor-threshold}: the worst per event
- * type and second, as in Redis.
+ * type and second, as in Redis. Regardless of that threshold, it counts those of 5 ms or more.
  *
  * <p>Thread-safe; only events that reach the threshold take the lock.
  */
 public final class LatencyEvents {
   /** Samples retained per event type, as in Redis. */
   public static final int MAX_SAMPLES = 160;
+
+  private static final long MIN_PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
 
   /** The worst latency within one second. */
   public record Sample(long unixSeconds, long millis) {}
@@ -32,10 +36,19 @@ public final class LatencyEvents {
   private final LongSupplier wallMillis;
   private final Map<LatencyEvent, Deque<Sample>> samples = new EnumMap<>(LatencyEvent.class);
   private final Map<LatencyEvent, Long> worstMillis = new EnumMap<>(LatencyEvent.class);
+  private final Map<LatencyEvent, DurationHistogram> pauses = new EnumMap<>(LatencyEvent.class);
   private volatile long thresholdMillis;
 
   public LatencyEvents(LongSupplier wallMillis) {
     this.wallMillis = wallMillis;
+    for (LatencyEvent event : LatencyEvent.values()) {
+      pauses.put(event, new DurationHistogram());
+    }
+  }
+
+  /** Returns the durations of the events of 5 ms or more since startup. */
+  public DurationHistogram pauses(LatencyEvent event) {
+    return Objects.requireNonNull(pauses.get(event));
   }
 
   /** Returns the minimum duration that is recorded, or 0 if monitoring is off. */
@@ -49,6 +62,9 @@ public final class LatencyEvents {
 
   /** Records an event that has just ended. */
   public void record(LatencyEvent event, long nanos) {
+    if (nanos >= MIN_PAUSE_NANOS) {
+      pauses(event).record(nanos);
+    }
     long threshold = thresholdMillis;
     if (threshold > 0 && nanos / 1_000_000 >= threshold) {
       addSample(event, nanos / 1_000_000);

@@ -19,7 +19,7 @@ import org.apache.ratis.server.metrics.SegmentedRaftLogMetrics;
 import org.apache.ratis.util.TimeDuration;
 
 /**
- * A metrics registry that discards all Ratis metrics except log fsync latency.
+ * A metrics registry that discards all Ratis metrics except the logs' fsyncs and rolls.
  *
  * <p>Ratis times about twenty steps of each entry, each in a sampled histogram of a thousand
  * values, per group and per follower. {@link RaftCounters} has what operators need, so this saves
@@ -48,32 +48,38 @@ public final class FsyncOnlyRatisMetrics extends MetricRegistries {
    * Keyed by node: Ratis creates one instance per process, and tests run several nodes in one
    * process.
    */
-  private static final Map<String, DurationHistogram> FSYNCS = new ConcurrentHashMap<>();
+  private static final Map<String, RaftCounters> COUNTERS = new ConcurrentHashMap<>();
 
-  /** Records the fsync latency of logs that this node opens from now on in {@code fsyncs}. */
-  static void timeFsyncs(NodeId node, DurationHistogram fsyncs) {
-    FSYNCS.put(node.hex(), fsyncs);
+  /** Times the fsyncs and rolls of the logs that this node opens from now on. */
+  static void timeLogs(NodeId node, RaftCounters counters) {
+    COUNTERS.put(node.hex(), counters);
   }
 
   static void forget(NodeId node) {
-    FSYNCS.remove(node.hex());
+    COUNTERS.remove(node.hex());
   }
 
   private record Registry(MetricRegistryInfo info) implements RatisMetricRegistry {
     @Override
     public Timekeeper timer(String name) {
-      DurationHistogram fsyncs =
-          name.equals(SegmentedRaftLogMetrics.RAFT_LOG_SYNC_TIME)
-              ? FSYNCS.get(info.getPrefix().split("@", 2)[0]) // node@group
-              : null;
-      if (fsyncs == null) {
+      RaftCounters node = COUNTERS.get(info.getPrefix().split("@", 2)[0]); // node@group
+      DurationHistogram durations =
+          node == null
+              ? null
+              : switch (name) {
+                case SegmentedRaftLogMetrics.RAFT_LOG_SYNC_TIME -> node.fsyncs;
+                case "finalizelogsegmentExecutionTime", "startlogsegmentExecutionTime" ->
+                    node.logRolls;
+                default -> null;
+              };
+      if (durations == null) {
         return TIMER;
       }
       return () -> {
         long startNanos = System.nanoTime();
         return () -> {
           long tookNanos = System.nanoTime() - startNanos;
-          fsyncs.record(tookNanos);
+          durations.record(tookNanos);
           return tookNanos;
         };
       };

@@ -52,6 +52,9 @@ public final class RaftCounters {
   /** Log fsync latencies. */
   public final DurationHistogram fsyncs = new DurationHistogram();
 
+  /** Time spent closing a log segment, or creating one. */
+  public final DurationHistogram logRolls = new DurationHistogram();
+
   /** Snapshots that are being written. */
   public final LongAdder snapshotsInProgress = new LongAdder();
 

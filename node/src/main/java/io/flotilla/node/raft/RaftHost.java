@@ -131,7 +131,7 @@ public final class RaftHost implements AutoCloseable {
       throws IOException {
     RaftHost opened = new RaftHost(options, machines, halt);
     try {
-      FsyncOnlyRatisMetrics.timeFsyncs(opened.self, opened.counters.fsyncs);
+      FsyncOnlyRatisMetrics.timeLogs(opened.self, opened.counters);
       opened.start(options);
       return opened;
     } catch (IOException | RuntimeException | Error e) {

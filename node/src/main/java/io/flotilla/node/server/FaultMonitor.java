@@ -14,6 +14,9 @@ import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.guards.SchedulingDelay;
 import io.flotilla.node.guards.YieldBackoff;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.metrics.GcPauseMonitor;
+import io.flotilla.node.metrics.LatencyEvent;
+import io.flotilla.node.metrics.LatencyEvents;
 import io.flotilla.node.peer.FaultFrames;
 import io.flotilla.node.peer.ProbeConnections;
 import io.flotilla.node.raft.GroupStatus;
@@ -62,6 +65,7 @@ final class FaultMonitor implements AutoCloseable {
   private final SchedulingDelay delay;
   private final YieldBackoff backoff = new YieldBackoff();
   private long backlogYields;
+  private long collections;
   private CompletableFuture<Void> logging = CompletableFuture.completedFuture(null);
   private FaultDetector.Verdict logged = FaultDetector.Verdict.HEALTHY;
 
@@ -74,6 +78,7 @@ final class FaultMonitor implements AutoCloseable {
       PeerLinks peers,
       GrpcNodeClient client,
       ProbeConnections probes,
+      LatencyEvents latency,
       Ticker checks) {
     this.peers = peers;
     this.member = member;
@@ -103,8 +108,17 @@ final class FaultMonitor implements AutoCloseable {
         SchedulingDelay.PERIOD,
         SchedulingDelay.IDLE_PERIOD,
         "measuring the scheduling delay",
-        () -> delay.sample(System.nanoTime(), member.shards().activity().isIdle()));
+        () -> measureDelay(latency));
     checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
+  }
+
+  private void measureDelay(LatencyEvents latency) {
+    long delayNanos = delay.sample(System.nanoTime(), member.shards().activity().isIdle());
+    long before = collections;
+    collections = GcPauseMonitor.collections();
+    if (collections == before) {
+      latency.record(LatencyEvent.SCHEDULING_DELAY, delayNanos);
+    }
   }
 
   private void tick() {

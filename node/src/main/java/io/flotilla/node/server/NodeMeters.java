@@ -362,6 +362,15 @@ final class NodeMeters implements AutoCloseable {
     events.watch(LatencyEvent.AOF_FSYNC_ALWAYS, r.fsyncs);
     events.watch(LatencyEvent.RAFT_COMMIT, p.replicationTime());
     events.watch(LatencyEvent.READ_CONFIRM, p.readIndexTime());
+    events.watch(LatencyEvent.SNAPSHOT_STEP, p.snapshotSteps());
+    events.watch(LatencyEvent.LOG_ROLL, r.logRolls);
+    metrics.durations(
+        "flotilla_pause_duration_seconds",
+        "Latency events of 5 ms or more, whatever latency-monitor-threshold is.",
+        "event",
+        Stream.of(LatencyEvent.values())
+            .collect(
+                Collectors.toMap(LatencyEvent::eventName, event -> List.of(events.pauses(event)))));
   }
 
   /** Registers metrics for new local replicas. Called for each new view. */

@@ -625,6 +625,7 @@ public final class RunningNode implements AutoCloseable {
             peers,
             nodeClient,
             clientServer.probes(),
+            clientServer.sessionContext().latency(),
             nonBlocking));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);

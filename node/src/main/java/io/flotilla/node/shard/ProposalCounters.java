@@ -24,6 +24,12 @@ public final class ProposalCounters {
   private final DurationHistogram readIndexTime = new DurationHistogram();
   private final DurationHistogram sweeps = new DurationHistogram();
   private final DurationHistogram evictions = new DurationHistogram();
+  private final DurationHistogram snapshotSteps = new DurationHistogram();
+
+  /** Time that a shard spent on one step of a snapshot. */
+  public DurationHistogram snapshotSteps() {
+    return snapshotSteps;
+  }
 
   /** Time that a state machine spent applying an entry that removes expired keys. */
   public DurationHistogram sweeps() {

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.ShardLoop;
 import io.flotilla.node.consensus.SnapshotSupersededException;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.node.metrics.DurationHistogram;
 import io.flotilla.statemachine.apply.ShardSnapshot;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import java.io.IOException;
@@ -66,6 +67,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private final ShardSnapshot snapshot;
   private final LogPosition position;
   private final Reservation commandChunks;
+  private final DurationHistogram stepDurations;
   private volatile boolean closed;
   private volatile boolean hurried;
 
@@ -73,6 +75,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
   ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, LocalShards node) {
     this.loop = loop;
     this.machine = machine;
+    this.stepDurations = node.counters().snapshotSteps();
     this.chunks = node.newChunkQueue();
     this.snapshot = machine.beginSnapshot(chunks::add);
     this.position = new LogPosition(snapshot.term(), snapshot.index());
@@ -113,7 +116,9 @@ final class ShardSnapshotStream implements PendingSnapshot {
     if (closed) {
       return;
     }
+    long startNanos = System.nanoTime();
     boolean hasMore = snapshot.step(bytes);
+    stepDurations.record(System.nanoTime() - startNanos);
     reserveCommandChunks();
     if (hasMore) {
       results.add(StepResult.MORE);

@@ -2,6 +2,7 @@ package io.flotilla.node.guards;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.timing.Ticks;
 import java.time.Duration;
 import org.junit.jupiter.api.Test;
@@ -27,10 +28,15 @@ final class SchedulingDelayTest {
   }
 
   @Test
+  void samplesAreAligned() {
+    assertThat(SchedulingDelay.PERIOD).isLessThan(Ticker.MIN_SPREAD_PERIOD);
+  }
+
+  @Test
   void slightLatenessAndTheEndOfIdlenessAreNoDelay() {
     for (int i = 0; i < 100; i++) {
       nanos = Ticks.next(nanos, SchedulingDelay.IDLE_PERIOD.toNanos()) + 5 * MILLI;
-      delay.sample(nanos, i % 2 == 0);
+      assertThat(delay.sample(nanos, i % 2 == 0)).isZero();
     }
     assertThat(delay.level()).isEqualTo(SchedulingDelay.Level.NONE);
   }
@@ -38,7 +44,7 @@ final class SchedulingDelayTest {
   @Test
   void pauseOfAnElectionTimeoutIsReportedAndThenForgotten() {
     nanos += 1000 * MILLI;
-    delay.sample(nanos, true);
+    assertThat(delay.sample(nanos, true)).isEqualTo(nanos - SchedulingDelay.IDLE_PERIOD.toNanos());
     assertThat(delay.level()).isEqualTo(new SchedulingDelay.Level(23, true));
     for (int i = 0; i < 100; i++) {
       nanos += SchedulingDelay.IDLE_PERIOD.toNanos();

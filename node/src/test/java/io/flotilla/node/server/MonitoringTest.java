@@ -67,6 +67,14 @@ final class MonitoringTest {
       for (GroupId group : raft.groups()) {
         raft.takeSnapshot(group).get(TestTimeouts.WAIT.toSeconds(), TimeUnit.SECONDS);
       }
+      assertThat(raft.counters().logRolls.count()).isPositive();
+      assertThat(
+              Objects.requireNonNull(nodes.node("n1").member())
+                  .shards()
+                  .counters()
+                  .snapshotSteps()
+                  .count())
+          .isPositive();
       System.gc(); // GC metrics appear after the first collection
       for (String panel : expressions(DASHBOARD)) {
         awaitData(panel.replace("$job", "flotilla").replace("$__rate_interval", "1m"));
@@ -131,6 +139,8 @@ final class MonitoringTest {
                         "redis_latency_spike_last{event_name=\"gc-pause\"}")
                     .containsPattern("\nredis_aof_current_size_bytes [1-9]"));
         assertThat(get(nodes.port("n1", "http"), "/metrics"))
+            .containsPattern("flotilla_pause_duration_seconds_count\\{event=\"command\"} [1-9]")
+            .contains("\njvm_compilation_time_ms_total")
             .containsPattern("flotilla_keyspace_hits_total\\S+ [1-9]")
             .contains("\nflotilla_keys_expired_total", "\nflotilla_keys_swept_total")
             .contains(
