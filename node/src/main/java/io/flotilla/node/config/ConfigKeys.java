@@ -793,7 +793,7 @@ public final class ConfigKeys {
               15_000,
               0,
               3_600_000,
-              "How long a stopping node waits for the snapshots of shards with a long log, which"
+              "How long after SIGTERM or SHUTDOWN a node may take snapshots of shards with a long log, which"
                   + " shorten its next start. 0 takes none.",
               "The node still exits within a grace period of 30 seconds."));
 }

@@ -93,6 +93,9 @@ public interface ReplicatedStateMachine {
     /** Makes {@link #writeTo} stop pausing for the sake of clients. Thread-safe. */
     default void hurry() {}
 
+    /** Makes a long {@link #writeTo} end soon, as if it had been superseded. Thread-safe. */
+    default void abandon() {}
+
     /** Releases the snapshot, whether or not it was written. Idempotent and thread-safe. */
     void close();
   }

@@ -34,14 +34,12 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.BooleanSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
@@ -91,6 +89,8 @@ public final class RaftHost implements AutoCloseable {
 
   /** How long closing waits for a snapshot that is being written. */
   private static final Duration SNAPSHOT_CLOSE_WAIT = Duration.ofSeconds(5);
+
+  private static final Duration STOP_POLL = Duration.ofMillis(100);
 
   /** Ratis applies committed entries before it closes, which takes seconds on a busy host. */
   private static final Duration RATIS_CLOSE_WAIT = Duration.ofSeconds(30);
@@ -672,30 +672,32 @@ public final class RaftHost implements AutoCloseable {
   }
 
   /**
-   * Takes snapshots of the replicas with a long log, so that the next start replays little. Returns
-   * at the timeout or after a failure too, because the logs hold the data. No later snapshot starts
-   * automatically.
+   * Takes snapshots of the replicas with a long log, so that the next start replays little. They
+   * run in turn, because one that waits for the writer must buffer old values. A failure is
+   * harmless, since the logs hold the data.
+   *
+   * @param mayContinue is polled; once it is false, the snapshot in progress is abandoned
    */
-  public void snapshotBeforeStop(Duration timeout) {
-    CompletableFuture<?>[] snapshots =
-        replicas.values().stream()
-            .map(replica -> replica.snapshots().prepareStop())
-            .toArray(CompletableFuture<?>[]::new);
-    try {
-      CompletableFuture.allOf(snapshots).get(timeout.toNanos(), TimeUnit.NANOSECONDS);
-    } catch (TimeoutException e) {
-      log.info(
-          "stopping without waiting longer for snapshots, so the next start may replay more log:"
-              + " node={} waitedMillis={}. To wait longer, raise stop.snapshot-millis",
-          self.brief(),
-          timeout.toMillis());
-    } catch (ExecutionException e) {
-      log.info(
-          "stopping without a new snapshot, so the next start replays more log: node={} cause={}",
-          self.brief(),
-          String.valueOf(e.getCause()));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+  public void snapshotBeforeStop(BooleanSupplier mayContinue) {
+    for (Replica replica : replicas.values()) {
+      if (!mayContinue.getAsBoolean()) {
+        return;
+      }
+      CompletableFuture<LogPosition> snapshot = replica.snapshots().prepareStop();
+      while (!snapshot.isDone()) {
+        if (!mayContinue.getAsBoolean()) {
+          log.info(
+              "stopping without waiting longer for snapshots, so the next start may replay more"
+                  + " log: node={}. To wait longer, raise stop.snapshot-millis",
+              self.brief());
+          replicas.values().forEach(each -> each.snapshots().abandon());
+          return;
+        }
+        snapshot
+            .handle((written, failure) -> true)
+            .completeOnTimeout(false, STOP_POLL.toMillis(), TimeUnit.MILLISECONDS)
+            .join();
+      }
     }
   }
 

@@ -47,6 +47,7 @@ final class SnapshotManager {
   private @Nullable PendingSnapshot running;
 
   private boolean stopping;
+  private boolean abandoned;
   private @Nullable ScheduledSnapshot pendingSchedule;
   private List<CompletableFuture<LogPosition>> waiting = new ArrayList<>();
 
@@ -174,12 +175,23 @@ final class SnapshotManager {
       CompletableFuture<LogPosition> earlier = new CompletableFuture<>();
       waiting.add(earlier);
       var unused = earlier.whenComplete((written, failure) -> prepareStop(result));
-    } else if (!replica.isClosing() && policy.isDueBeforeStop(files.latestBytes())) {
+    } else if (!replica.isClosing() && !abandoned && policy.isDueBeforeStop(files.latestBytes())) {
       waiting.add(result);
       start();
     } else {
       result.complete(LogPosition.NONE);
     }
+  }
+
+  /** Ends the snapshot in progress, for which a stopping node has no time. Thread-safe. */
+  void abandon() {
+    replica.post(() -> {
+      stopping = true;
+      abandoned = true;
+      if (running != null) {
+        running.abandon();
+      }
+    });
   }
 
   private CompletableFuture<LogPosition> onLoop(Consumer<CompletableFuture<LogPosition>> task) {

@@ -29,7 +29,7 @@ public interface MembershipHandler {
   /**
    * Starts shutting the node down. Called after the response has been sent.
    *
-   * @param snapshotTimeout the time for snapshots, if it is longer than the node's own setting
+   * @param snapshotTimeout the time for snapshots that shorten the next start
    */
   void stop(Duration snapshotTimeout);
 }

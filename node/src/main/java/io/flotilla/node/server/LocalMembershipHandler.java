@@ -127,7 +127,6 @@ final class LocalMembershipHandler implements MembershipHandler {
 
   @Override
   public void stop(Duration snapshotTimeout) {
-    shutdown.extendSnapshotTimeout(snapshotTimeout);
-    shutdown.requestStop("requested by an operator");
+    shutdown.requestStop("requested by an operator", snapshotTimeout);
   }
 }

@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -22,7 +23,10 @@ final class NodeShutdown {
 
   private final Node self;
   private final DataDirectory directory;
-  private volatile Duration snapshotTimeout;
+  private final Duration snapshotTimeout;
+
+  /** Null until a stop is requested. Guarded by this. */
+  private @Nullable Long snapshotDeadlineNanos;
 
   NodeShutdown(Node self, DataDirectory directory, Duration snapshotTimeout) {
     this.snapshotTimeout = snapshotTimeout;
@@ -32,6 +36,12 @@ final class NodeShutdown {
 
   /** Requests shutdown and returns immediately. */
   void requestStop(String reason) {
+    requestStop(reason, snapshotTimeout);
+  }
+
+  /** The same with another time for snapshots, unless the settings turn those off. */
+  void requestStop(String reason, Duration timeForSnapshots) {
+    limitSnapshots(snapshotTimeout.isZero() ? Duration.ZERO : timeForSnapshots);
     if (stopRequested.getCount()
         > 0) { // Process exit triggers the shutdown hook, which requests a stop again.
       log.info("stopping this node: node={} reason={}", self.getName(), reason);
@@ -39,16 +49,19 @@ final class NodeShutdown {
     stopRequested.countDown();
   }
 
-  /** Allows more time for snapshots than the settings, unless they turn those snapshots off. */
-  void extendSnapshotTimeout(Duration timeout) {
-    if (snapshotTimeout.isPositive() && timeout.compareTo(snapshotTimeout) > 0) {
-      snapshotTimeout = timeout;
+  /** A later request, such as a signal during a rolling restart, can only shorten the time. */
+  private synchronized void limitSnapshots(Duration time) {
+    long deadlineNanos = System.nanoTime() + time.toNanos();
+    if (snapshotDeadlineNanos == null || deadlineNanos - snapshotDeadlineNanos < 0) {
+      snapshotDeadlineNanos = deadlineNanos;
     }
   }
 
-  /** How long the node may take for snapshots; zero if its data must stay unchanged. */
-  Duration snapshotTimeout() {
-    return exitCode.get() == NodeExitCode.STOPPED ? snapshotTimeout : Duration.ZERO;
+  /** Whether a stopping node has time left for snapshots, and may change its data. */
+  synchronized boolean maySnapshot() {
+    return exitCode.get() == NodeExitCode.STOPPED
+        && snapshotDeadlineNanos != null
+        && System.nanoTime() - snapshotDeadlineNanos < 0;
   }
 
   /** Waits until shutdown is requested and returns the exit code. */
@@ -123,6 +136,9 @@ final class NodeShutdown {
 
   /** Releases all waiting threads because the node is closing. */
   void markClosing() {
+    if (stopRequested.getCount() > 0) {
+      limitSnapshots(snapshotTimeout);
+    }
     stopRequested.countDown();
   }
 }

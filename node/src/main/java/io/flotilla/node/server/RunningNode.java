@@ -959,8 +959,8 @@ public final class RunningNode implements AutoCloseable {
       log.info(
           "transferred leaderships before stopping: node={} count={}", self.getName(), transferred);
       // A snapshot could fill a low disk before it replaces the log.
-      if (hasStarted && !disk.isLow() && shutdown.snapshotTimeout().isPositive()) {
-        m.raft().snapshotBeforeStop(shutdown.snapshotTimeout());
+      if (hasStarted) {
+        m.raft().snapshotBeforeStop(() -> shutdown.maySnapshot() && !disk.isLow());
       }
       clientServer.drain(Duration.ofMillis(config.of(ConfigKeys.STOP_DRAIN_MILLIS)));
     }

@@ -70,6 +70,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
   private final DurationHistogram stepDurations;
   private volatile boolean closed;
   private volatile boolean hurried;
+  private volatile boolean abandoned;
 
   /** Starts the snapshot. Called on the shard loop. */
   ShardSnapshotStream(ShardLoop loop, ShardStateMachine machine, LocalShards node) {
@@ -95,6 +96,11 @@ final class ShardSnapshotStream implements PendingSnapshot {
   @Override
   public void hurry() {
     hurried = true;
+  }
+
+  @Override
+  public void abandon() {
+    abandoned = true;
   }
 
   private long postStep() {
@@ -145,7 +151,7 @@ final class ShardSnapshotStream implements PendingSnapshot {
         if (result == StepResult.COMPLETE) {
           return;
         }
-        if (result == StepResult.SUPERSEDED) {
+        if (result == StepResult.SUPERSEDED || abandoned) {
           throw new SnapshotSupersededException();
         }
         if (result == StepResult.MORE && !overlaps) {

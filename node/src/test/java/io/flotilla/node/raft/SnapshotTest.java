@@ -18,7 +18,6 @@ import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
@@ -77,11 +76,11 @@ class SnapshotTest {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
       write(cluster, group, 3);
-      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+      cluster.host(node).snapshotBeforeStop(() -> true);
       assertThat(cluster.status(node, group).snapshot()).isEqualTo(-1);
 
       LogPosition last = write(cluster, group, 10);
-      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+      cluster.host(node).snapshotBeforeStop(() -> true);
       assertThat(cluster.status(node, group).snapshot()).isEqualTo(last.index());
     }
   }
@@ -97,7 +96,7 @@ class SnapshotTest {
       LogPosition last = write(cluster, group, 12);
       assertThat(earlier).isNotDone();
 
-      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT);
+      cluster.host(node).snapshotBeforeStop(() -> true);
 
       assertThat(cluster.status(node, group).snapshot()).isEqualTo(last.index());
     }
@@ -110,13 +109,14 @@ class SnapshotTest {
       NodeId node = cluster.nodes().getFirst();
       write(cluster, group, 12);
       cluster.journal(node, group).failNextSnapshot();
-      cluster.host(node).snapshotBeforeStop(RaftCluster.NEVER);
+      cluster.host(node).snapshotBeforeStop(() -> true);
       assertThat(cluster.host(node).counters().snapshotsFailed.sum()).isEqualTo(1);
 
       write(cluster, group, 12);
       CountDownLatch gate = new CountDownLatch(1);
       cluster.journal(node, group).holdSnapshotsUntil(gate);
-      cluster.host(node).snapshotBeforeStop(Duration.ofMillis(1));
+      RaftHost host = cluster.host(node);
+      host.snapshotBeforeStop(() -> host.counters().snapshotsInProgress.sum() == 0);
       assertThat(cluster.status(node, group).snapshot()).isEqualTo(-1);
       gate.countDown();
 
@@ -133,7 +133,7 @@ class SnapshotTest {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
       GroupId group = cluster.createGroup();
       NodeId node = cluster.nodes().getFirst();
-      cluster.host(node).snapshotBeforeStop(TestTimeouts.WAIT); // Lets the log grow.
+      cluster.host(node).snapshotBeforeStop(() -> true); // Lets the log grow.
       LogPosition last = write(cluster, group, 60);
       cluster.stop(node);
 
