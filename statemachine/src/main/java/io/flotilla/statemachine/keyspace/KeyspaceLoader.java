@@ -20,6 +20,7 @@ public final class KeyspaceLoader {
   /** About as many cache misses as a CPU can overlap. */
   private static final int GROUP_KEYS = 32;
 
+  @SuppressWarnings("ArrayRecordComponent") // never compared
   record Key(byte[] name, Value value, long expiresAtMillis, long version) {
     /** The length of its record; 0 if it is unlikely to get one. */
     int recordBytes() {
