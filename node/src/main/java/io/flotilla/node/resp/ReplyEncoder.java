@@ -150,12 +150,13 @@ final class ReplyEncoder {
 
   /** Writes a part of a bulk or verbatim string. */
   void raw(Reply string, int offset, int count) {
-    if (string instanceof Reply.Bulk bulk && bulk.pages() instanceof PagedBytes pages) {
+    Object content = requireNonNull(ReplyParts.string(string));
+    if (content instanceof PagedBytes pages) {
       spill();
       sink.pages(pages, offset, count);
       spilledBytes += count;
     } else {
-      raw((byte[]) requireNonNull(ReplyParts.string(string)), offset, count);
+      raw((byte[]) content, offset, count);
     }
   }
 

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.PagedBytes;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -19,8 +20,13 @@ public final class Bits {
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.BIG_ENDIAN);
 
-  /** Pages and drafts are scanned in copied parts of this many bits. */
-  private static final int PART_BITS = 8 * 4096;
+  /** A string is scanned one page at a time. */
+  private static final int PAGE_BITS = Byte.SIZE * PagedBytes.PAGE_BYTES;
+
+  /** Computes a result for the bits of an array from {@code from} to {@code to}, exclusive. */
+  private interface Scan {
+    long of(byte[] array, long from, long to);
+  }
 
   private Bits() {}
 
@@ -38,14 +44,9 @@ public final class Bits {
    * Counts the 1 bits from {@code from} to {@code to}, exclusive. Both must be within the string.
    */
   public static long count(StringValue string, long from, long to) {
-    if (string.isFlat()) {
-      return count(string.array(), from, to);
-    }
     long count = 0;
-    byte[] part = partBuffer(from, to);
-    for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
-      long bits = Math.min(PART_BITS, to - start);
-      count += count(read(string, start, bits, part), Math.max(0, from - start), bits);
+    for (long start = from; start < to; start = endOfPage(start)) {
+      count += scanPage(string, start, to, Bits::count);
     }
     return count;
   }
@@ -70,13 +71,9 @@ public final class Bits {
    * or −1.
    */
   public static long find(StringValue string, int bit, long from, long to) {
-    if (string.isFlat()) {
-      return find(string.array(), bit, from, to);
-    }
-    byte[] part = partBuffer(from, to);
-    for (long start = from & -Byte.SIZE; start < to; start += PART_BITS) {
-      long bits = Math.min(PART_BITS, to - start);
-      long found = find(read(string, start, bits, part), bit, Math.max(0, from - start), bits);
+    for (long start = from; start < to; start = endOfPage(start)) {
+      long found =
+          scanPage(string, start, to, (array, first, end) -> find(array, bit, first, end) - first);
       if (found >= 0) {
         return start + found;
       }
@@ -101,13 +98,22 @@ public final class Bits {
     return -1;
   }
 
-  private static byte[] partBuffer(long from, long to) {
-    return new byte[Math.clamp((to - from) / Byte.SIZE + 2, 0, PART_BITS / Byte.SIZE)];
+  private static long endOfPage(long bit) {
+    return (bit | (PAGE_BITS - 1)) + 1;
   }
 
-  private static byte[] read(StringValue string, long start, long bits, byte[] part) {
-    string.read((int) (start / Byte.SIZE), part, (int) Math.ceilDiv(bits, Byte.SIZE));
-    return part;
+  /** Scans up to the end of a page. In every layout, those bytes are one run. */
+  private static long scanPage(StringValue string, long from, long to, Scan scan) {
+    long end = Math.min(to, endOfPage(from));
+    long[] result = {0};
+    string.forEachRun(
+        (int) (from / Byte.SIZE),
+        (int) Math.ceilDiv(end, Byte.SIZE),
+        (array, at, length) -> {
+          long first = (long) at * Byte.SIZE + from % Byte.SIZE;
+          result[0] = scan.of(array, first, first + end - from);
+        });
+    return result[0];
   }
 
   /** Reads an unsigned integer of 1 to 64 bits at the given bit offset. */

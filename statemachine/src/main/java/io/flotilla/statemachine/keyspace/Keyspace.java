@@ -521,7 +521,10 @@ public final class Keyspace {
 
   /** See {@link UnpagedKeys}. */
   void moveStringsToPages() {
-    unpaged.moveToPages(key -> find(key) instanceof KeyEntry entry ? entry.unpacked() : null);
+    unpaged.moveToPages(key -> {
+      KeyEntry entry = find(key);
+      return entry == null ? null : entry.unpacked();
+    });
   }
 
   private void store(byte[] key, @Nullable KeyEntry entry, Value value) {
