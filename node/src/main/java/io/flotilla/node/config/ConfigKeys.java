@@ -491,7 +491,7 @@ public final class ConfigKeys {
               "Maximum size of a value in a write, and approximately of a whole command or"
                   + " transaction, in MiB. Larger commands, and those above one eighth of the heap"
                   + " or 64 MiB, whichever is larger, are rejected without being executed."
-                  + " Read docs/upgrading-pre-release.md before you lower or remove it in a cluster formed at"
+                  + " Read docs/upgrading.md before you lower or remove it in a cluster formed at"
                   + " feature level 1.",
               "Equivalent to Redis's `proto-max-bulk-len`. Commands above 1 MiB are replicated in chunks."));
 
