@@ -11,9 +11,9 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** States the sum of the heap's shares, and generates their table in the reference. */
+/** States the sum of the heap's shares, and generates their table in the manual. */
 final class HeapPlanTest {
-  private static final Path PAGE = Path.of("..", "docs", "reference", "limits.md");
+  private static final Path PAGE = Path.of("..", "docs", "internals", "replication.md");
   private static final String HEADER =
       "| Use | Fraction of the heap | With 512 MiB | With 8 GiB |\n";
 
