@@ -24,7 +24,10 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Runs the transcripts, whose replies are written by hand, on overlays and on segments. */
+/**
+ * Runs the transcripts, whose replies are derived from the documentation, on overlays and on
+ * segments.
+ */
 final class SearchTranscriptsTest {
   @TempDir Path directory;
 

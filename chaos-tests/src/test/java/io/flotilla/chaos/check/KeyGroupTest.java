@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Hand-made histories with the anomalies that a transaction across shards can cause. */
+/** Constructed histories with the anomalies that a transaction across shards can cause. */
 final class KeyGroupTest {
   private final List<Operation<KeyGroup.Action, List<String>>> history = new ArrayList<>();
 

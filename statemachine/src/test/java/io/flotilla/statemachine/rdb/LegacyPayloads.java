@@ -5,7 +5,7 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Handcrafted payloads in encodings that current Redis versions no longer write. */
+/** Constructed payloads in encodings that current Redis versions no longer write. */
 public final class LegacyPayloads {
   private LegacyPayloads() {}
 

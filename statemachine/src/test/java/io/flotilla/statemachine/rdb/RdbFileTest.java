@@ -27,7 +27,7 @@ import java.util.Random;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** Reads files written by a real Redis, and a handcrafted file with every record type. */
+/** Reads files written by a real Redis, and a constructed file with every record type. */
 class RdbFileTest {
   /** Records all listener callbacks. */
   private static class RecordingListener implements RdbFile.Listener {
