@@ -250,14 +250,16 @@ public interface Cluster extends AutoCloseable {
 
   /** Returns the leader of each shard, by shard number, and of the metadata group. */
   default Map<Integer, Integer> leaders() {
+    return leadersOf(tryStatus().orElse(ClusterStatus.getDefaultInstance()));
+  }
+
+  /** Returns the {@link #leaders} in a status. */
+  static Map<Integer, Integer> leadersOf(ClusterStatus status) {
     Map<Integer, Integer> leaders = new ConcurrentHashMap<>();
-    tryStatus()
-        .ifPresent(status -> {
-          leaderOf(status.getMetadata()).ifPresent(n -> leaders.put(METADATA, n));
-          for (ShardStatus shard : status.getShardsList()) {
-            leaderOf(shard.getGroup()).ifPresent(n -> leaders.put(shard.getNumber(), n));
-          }
-        });
+    leaderOf(status.getMetadata()).ifPresent(n -> leaders.put(METADATA, n));
+    for (ShardStatus shard : status.getShardsList()) {
+      leaderOf(shard.getGroup()).ifPresent(n -> leaders.put(shard.getNumber(), n));
+    }
     return leaders;
   }
 

@@ -107,13 +107,4 @@ final class Catalog {
         });
     return text.toString();
   }
-
-  /** Returns the Markdown table of the seeded bugs. */
-  static String bugTable() {
-    StringBuilder text = new StringBuilder("| Injected bug | Incorrect behavior |\n|---|---|\n");
-    for (SeededFault bug : SeededFault.all()) {
-      text.append("| `%s` | %s |\n".formatted(bug.name(), sentence(bug.description())));
-    }
-    return text.toString();
-  }
 }

@@ -24,6 +24,7 @@ import io.flotilla.chaos.workload.ReplicaWorkload;
 import io.flotilla.chaos.workload.SearchWorkload;
 import io.flotilla.chaos.workload.Workload;
 import io.flotilla.chaos.workload.Workloads;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.ShardStatus;
 import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.SlotRange;
@@ -134,6 +135,7 @@ final class ChaosRun {
   private final List<CrossShardWorkload> crossShardWorkloads = new ArrayList<>();
   private final List<RawClient> clients = new CopyOnWriteArrayList<>();
   private final Transcript transcript = new Transcript();
+  private final RecoveryTracker recovery = new RecoveryTracker();
   private final List<Thread> threads = new ArrayList<>();
   private volatile boolean stopping;
   private long faultMillis;
@@ -444,7 +446,7 @@ final class ChaosRun {
     }
   }
 
-  /** Starts a thread that supervises the processes and records leader changes. */
+  /** Starts a thread that supervises the processes, and records leaders and health. */
   private void startMonitor(Cluster cluster, NemesisContext context) {
     Thread watcher =
         Thread.ofPlatform()
@@ -455,8 +457,12 @@ final class ChaosRun {
               while (!stopping) {
                 context.supervise();
                 try {
-                  cluster
-                      .leaders()
+                  long requested = millis();
+                  Optional<ClusterStatus> status = cluster.tryStatus();
+                  recovery.onStatus(requested, status.filter(cluster::isHealthy).isPresent());
+                  status
+                      .map(Cluster::leadersOf)
+                      .orElse(Map.of())
                       .forEach((shard, node) -> {
                         if (!node.equals(known.put(shard, node))) {
                           leaders.add(new Result.Leader(shard, node, millis()));
@@ -492,6 +498,7 @@ final class ChaosRun {
     Map<Fault.Injected, String> injected = new LinkedHashMap<>();
     workloadStats.values().forEach(WorkloadStats::takeLongestGapNanos);
     long from = millis();
+    boolean hadRecovered = recovery.hasRecovered();
     Duration duration = Duration.ZERO;
     for (String name : names.subList(0, Math.min(together, names.size()))) {
       Fault fault = Faults.all().get(name);
@@ -511,6 +518,7 @@ final class ChaosRun {
         .sorted(Comparator.comparingInt(entry -> Faults.healOrder(entry.getValue())))
         .forEachOrdered(entry -> entry.getKey().heal().run());
     context.healed();
+    recovery.onHealed(millis());
     if (isDecided.getAsBoolean()) {
       return;
     }
@@ -523,11 +531,12 @@ final class ChaosRun {
             .max()
             .orElse(0);
     long gapMillis = TimeUnit.NANOSECONDS.toMillis(gap);
+    boolean isAlone = hadRecovered && injected.size() == 1;
     injected.forEach((one, name) -> {
       if (!one.isSkipped()) {
         timeline.add(
             new Result.Event(
-                name, one.description(), from, millis(), gapMillis, injected.size() == 1));
+                name, one.description(), from, millis(), gapMillis, isAlone));
       }
     });
     progress(

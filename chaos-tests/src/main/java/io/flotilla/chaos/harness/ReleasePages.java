@@ -8,17 +8,14 @@ import io.flotilla.testing.GeneratedBlock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
+import java.util.stream.Stream;
 
-/** Generates the passages of the README and of docs/chaos.md that report a release's runs. */
+/** Generates the passage of docs/chaos.md that reports a release's runs. */
 final class ReleasePages {
-  private static final String WRITER = "bin/chaos --publish";
-  private static final GeneratedBlock HEADLINE = new GeneratedBlock("README.md", WRITER, "chaos");
   private static final GeneratedBlock LONG_RUNS =
-      new GeneratedBlock("docs/chaos.md", WRITER, "long runs");
+      new GeneratedBlock("docs/chaos.md", "bin/chaos --publish", "long runs");
 
   /** The faults whose unavailability the page shows. The JSON file has all of them. */
   private static final List<String> SHOWN_FAULTS =
@@ -30,31 +27,23 @@ final class ReleasePages {
     this.results = results;
   }
 
-  /** Writes the JSON file and the pages, or nothing if a page lacks its markers. */
+  /** Writes the JSON file and the page, or nothing if the page lacks its markers. */
   void publish(Path root) throws IOException {
-    Map<Path, String> pages = render(root);
+    Path page = root.resolve(LONG_RUNS.page());
+    String text = render(Files.readString(page));
     results.write(root);
-    for (Map.Entry<Path, String> page : pages.entrySet()) {
-      Files.writeString(page.getKey(), page.getValue());
-    }
+    Files.writeString(page, text);
   }
 
-  /** Returns the text of each page with its passage regenerated. */
-  Map<Path, String> render(Path root) throws IOException {
-    Map<Path, String> pages = new LinkedHashMap<>();
-    for (var block : List.of(Map.entry(HEADLINE, headline()), Map.entry(LONG_RUNS, longRuns()))) {
-      Path page = root.resolve(block.getKey().page());
-      pages.put(page, block.getKey().replace(Files.readString(page), block.getValue()));
-    }
-    return pages;
+  /** Returns the page's text with its passage regenerated. */
+  String render(String text) {
+    return LONG_RUNS.replace(text, longRuns());
   }
 
   String headline() {
     return format(
         """
-        On version %s, %d minutes of `bin/chaos --release` with %,d faults of %d kinds found
-        %s.
-        The [runs](docs/chaos.md#long-runs) cover three and five nodes, containers, plain ports, transactions across shards and the archive.
+        On version %s, %d minutes with %,d faults of %d kinds found %s.
         """,
         version(),
         results.total(Run::faultSeconds) / 60,
@@ -79,30 +68,29 @@ final class ReleasePages {
     Testbed testbed = results.testbed();
     return format(
         """
-        Version %s, tested on %s with %s%s:
-        %s.
+        %sThe runs ended on %s, on %s%s.
         [The results](../%s) include each run's command. Faults not reached: %s.
 
         | Run | Seconds of faults | Successful operations | Rejected | Outcome unknown | Faults | Violations |
         |---|---:|---:|---:|---:|---:|---:|
         %s
         The worst shard was unavailable for this long, during faults that overlapped with no other. A fault can hit a majority or all nodes,
-        or start while a node is still restarting, so the longest times include restarts.
+        so the longest times include their restart.
 
-        | Fault | Median, s | Longest, s |
-        |---|---:|---:|
+        | Fault | Times | Median, s | Longest, s |
+        |---|---:|---:|---:|
         %s\
         """,
-        version(),
+        headline(),
         results.date(),
         testbed.machine(),
         testbed.nodeOptions().isEmpty()
             ? ""
-            : " and `FLOTILLA_NODE_OPTS=" + testbed.nodeOptions() + "`",
-        verdict(),
+            : ", with `FLOTILLA_NODE_OPTS=" + testbed.nodeOptions() + "`",
         ReleaseResults.FILE,
         faultsNotReached(),
-        results.runs().stream().map(ReleasePages::runRow).collect(joining()),
+        Stream.concat(results.runs().stream().map(ReleasePages::runRow), missingRows())
+            .collect(joining()),
         SHOWN_FAULTS.stream().map(this::faultRow).collect(joining()));
   }
 
@@ -110,6 +98,14 @@ final class ReleasePages {
     List<String> names =
         Faults.all().keySet().stream().filter(name -> !results.faults().containsKey(name)).toList();
     return names.isEmpty() ? "none" : "`" + String.join("`, `", names) + "`";
+  }
+
+  /** A release also runs each plan with local reads, so an omitted report must be visible. */
+  private Stream<String> missingRows() {
+    return ReleaseRun.ALL.stream()
+        .flatMap(run -> Stream.of(run.name(), run.name() + " --local-reads replicas"))
+        .filter(name -> results.runs().stream().noneMatch(run -> run.name().equals(name)))
+        .map(name -> format("| `%s` | No report | | | | | |\n", name));
   }
 
   private static String runRow(Run run) {
@@ -129,8 +125,8 @@ final class ReleasePages {
     return stats == null || stats.alone() == 0
         ? ""
         : format(
-            "| `%s` | %.1f | %.1f |\n",
-            name, stats.medianMillis() / 1000.0, stats.longestMillis() / 1000.0);
+            "| `%s` | %d | %.1f | %.1f |\n",
+            name, stats.alone(), stats.medianMillis() / 1000.0, stats.longestMillis() / 1000.0);
   }
 
   @SuppressWarnings("AnnotateFormatMethod") // The module does not depend on these annotations.

@@ -43,7 +43,8 @@ record Result(
   /**
    * One injected fault, with times in milliseconds since the start of the run.
    *
-   * @param isAlone whether no other fault was active at the same time
+   * @param isAlone whether the cluster had recovered from earlier faults, and no other one was
+   *     active at the same time
    */
   record Event(
       String fault,

@@ -32,7 +32,6 @@ final class CatalogTest {
     Path page = Launcher.root().resolve(PAGE);
     String text = Files.readString(page);
     text = new GeneratedBlock(PAGE, "CatalogTest", "faults").replace(text, Catalog.faultTables());
-    text = new GeneratedBlock(PAGE, "CatalogTest", "bugs").replace(text, Catalog.bugTable());
     if (Boolean.getBoolean("reference.write")) {
       Files.writeString(page, text);
     }

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Publishes invented reports into a copy of the pages. */
+/** Publishes invented reports into a copy of the page. */
 final class ReleaseResultsTest {
   private static final Testbed TESTBED = new Testbed("9.9.9 (abc)", "0123", "2 CPUs, Test", "");
   private static final ReleaseRun LAST = ReleaseRun.ALL.getLast();
@@ -34,9 +34,7 @@ final class ReleaseResultsTest {
   void prepareCompleteRelease() throws IOException {
     Files.createDirectories(root.resolve("docs"));
     Files.createDirectories(root.resolve("chaos-tests"));
-    for (String page : List.of("README.md", "docs/chaos.md")) {
-      Files.copy(Launcher.root().resolve(page), root.resolve(page));
-    }
+    Files.copy(Launcher.root().resolve("docs/chaos.md"), root.resolve("docs/chaos.md"));
     ReleaseRun.ALL.forEach(run -> reports.add(report(run, run.time(), TESTBED)));
   }
 
@@ -82,9 +80,8 @@ final class ReleaseResultsTest {
   }
 
   private static void assertPagesMatchResults(Path root) throws IOException {
-    new ReleasePages(ReleaseResults.read(root))
-        .render(root)
-        .forEach((page, text) -> assertThat(page).hasContent(text));
+    String text = Files.readString(root.resolve("docs/chaos.md"));
+    assertThat(text).isEqualTo(new ReleasePages(ReleaseResults.read(root)).render(text));
   }
 
   @Test
@@ -107,14 +104,14 @@ final class ReleaseResultsTest {
   void completeReleaseIsPublished() throws IOException {
     publish();
 
-    assertThat(Files.readString(root.resolve("README.md")))
-        .contains("On version 9.9.9, 67 minutes", "with 9 faults of 1 kinds found\nno lost");
     assertThat(Files.readString(root.resolve("docs/chaos.md")))
         .contains(
-            "tested on 2030-01-09 with 2 CPUs, Test:\nno lost write",
+            "On version 9.9.9, 67 minutes with 9 faults of 1 kinds found no lost write",
+            "ended on 2030-01-09, on 2 CPUs, Test.",
             "Faults not reached: `stop`, ",
             "| `archive` | 240 | 5,000 | 40 | 3 | 1 | 0 |",
-            "| `kill` | 5.0 | 9.0 |");
+            "| `archive --local-reads replicas` | No report |",
+            "| `kill` | 9 | 5.0 | 9.0 |");
     assertPagesMatchResults(root);
   }
 
@@ -124,11 +121,9 @@ final class ReleaseResultsTest {
 
     publish();
 
-    for (String page : List.of("README.md", "docs/chaos.md")) {
-      assertThat(Files.readString(root.resolve(page)))
-          .contains("**1 violation**")
-          .doesNotContain("no lost write");
-    }
+    assertThat(Files.readString(root.resolve("docs/chaos.md")))
+        .contains("**1 violation**", "| `archive` | 50 |", "| `archive` | 240 |")
+        .doesNotContain("no lost write");
   }
 
   @Test
@@ -142,7 +137,8 @@ final class ReleaseResultsTest {
     publish();
 
     assertThat(Files.readString(root.resolve("docs/chaos.md")))
-        .contains("**1 violation**", "| `archive --local-reads replicas` | 240 |");
+        .contains("**1 violation**", "| `archive --local-reads replicas` | 240 |")
+        .doesNotContain("| `archive --local-reads replicas` | No report |");
   }
 
   @Test
