@@ -534,9 +534,7 @@ final class ChaosRun {
     boolean isAlone = hadRecovered && injected.size() == 1;
     injected.forEach((one, name) -> {
       if (!one.isSkipped()) {
-        timeline.add(
-            new Result.Event(
-                name, one.description(), from, millis(), gapMillis, isAlone));
+        timeline.add(new Result.Event(name, one.description(), from, millis(), gapMillis, isAlone));
       }
     });
     progress(

@@ -18,8 +18,8 @@ import java.util.stream.Stream;
 
 /**
  * Generates the reference page that describes Flotilla's support for every core command of Redis
- * 8.8 and Valkey 9.1. It combines their command metadata, our command table and the notes
- * on differences. Commands that return an error are sent to a node, so the page gives the reason in
+ * 8.8 and Valkey 9.1. It combines their command metadata, our command table and the notes on
+ * differences. Commands that return an error are sent to a node, so the page gives the reason in
  * the actual reply.
  */
 final class CommandsPage {
