@@ -65,7 +65,7 @@
     <jedis.version>8.0.2</jedis.version>
     <jmh.version>1.37</jmh.version>
     <jqwik.version>1.9.3</jqwik.version>
-    <junit.version>5.14.4</junit.version>
+    <junit.version>5.14.5</junit.version>
     <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <redis-authx.version>0.2.0</redis-authx.version>
     <selenium.version>4.55.0</selenium.version>
