@@ -42,9 +42,12 @@ enum UseLoad {
   SEARCH(Workload.SEARCH, 64 << 10, 30, Pace.PROMPT, NEEDED),
   APPLYING(Workload.OVERWRITE, 16 << 20, 9, Pace.PROMPT, NEEDED);
 
-  /** These clusters have no TLS and no imports. TlsPortTest and NodeMemoryTest check those. */
+  /**
+   * These clusters have no TLS and no imports, and their merges end before a heap dump.
+   * TlsPortTest, NodeMemoryTest and ShardReadersTest check those.
+   */
   private static final List<String> WITHOUT_LOAD =
-      List.of("HANDSHAKES", "PEER_HANDSHAKES", "ADMIN_HANDSHAKES", "IMPORTS");
+      List.of("HANDSHAKES", "PEER_HANDSHAKES", "ADMIN_HANDSHAKES", "IMPORTS", "CHANGE_MERGES");
 
   /** The names of all uses that the tests cover. */
   static List<String> coveredUses() {

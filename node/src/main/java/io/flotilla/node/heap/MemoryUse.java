@@ -73,8 +73,11 @@ public enum MemoryUse {
   /** The output of snapshots and slot exports that has not spilled to disk, and uploads. */
   SNAPSHOTS(Kind.CLIENT),
 
-  /** The change records that the streams of Redis replicas have not received or merged. */
+  /** The change records that the streams of Redis replicas have not received. */
   CHANGE_RECORDS(Kind.URGENT),
+
+  /** The records that this node's streams receive and merge. Unlike those, none can be dropped. */
+  CHANGE_MERGES(Kind.URGENT),
 
   /** The backlogs of those streams that have not spilled to disk. */
   REPLICA_BACKLOGS(Kind.CLIENT),

@@ -8,14 +8,15 @@ import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Map;
 import java.util.NavigableMap;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The bytes of a stream from one offset to another. Each block of them is on the heap if there was
- * memory when it began, and otherwise in a circular temporary file, which is unlinked and never
- * synced.
+ * memory when it began and none has been needed since, and otherwise in a circular temporary file,
+ * which is unlinked and never synced.
  *
  * <p>Not thread-safe.
  */
@@ -34,7 +35,7 @@ final class Backlog implements AutoCloseable {
   /** Not a channel, which an interrupt of any reader would close. */
   private @Nullable RandomAccessFile file;
 
-  /** The first and last block that the file may hold. */
+  /** The block at the start of the file, and the last one that it may hold. */
   private long firstFileBlock;
 
   private long lastFileBlock;
@@ -92,6 +93,27 @@ final class Backlog implements AutoCloseable {
     if (!environment.diskHasRoom().getAsBoolean()) {
       throw new IOException("this node has neither memory nor disk space for its backlog");
     }
+    beginFileBlock(number);
+  }
+
+  /**
+   * Moves the blocks from the heap to the file if any reservation waits, because a replica that is
+   * away would keep them for minutes. After a failure, the backlog must be closed.
+   */
+  void yieldMemory() throws IOException {
+    if (!environment.pool().hasWaiters() || !environment.diskHasRoom().getAsBoolean()) {
+      return;
+    }
+    // The last block stays, because it receives many small appends.
+    while (!heapBlocks.isEmpty() && heapBlocks.firstKey() < end / BLOCK_BYTES) {
+      Map.Entry<Long, byte[]> block = heapBlocks.pollFirstEntry();
+      beginFileBlock(block.getKey());
+      seek(block.getKey() * BLOCK_BYTES).write(block.getValue());
+    }
+    memory.set((long) heapBlocks.size() * BLOCK_BYTES);
+  }
+
+  private void beginFileBlock(long number) throws IOException {
     if (file == null) {
       Path path = Files.createTempFile(environment.directory(), "backlog", ".tmp");
       try {
@@ -99,9 +121,9 @@ final class Backlog implements AutoCloseable {
       } finally {
         Files.delete(path);
       }
-      firstFileBlock = number;
+      firstFileBlock = start / BLOCK_BYTES;
     }
-    lastFileBlock = number;
+    lastFileBlock = Math.max(lastFileBlock, number);
   }
 
   /** The file has two blocks more than the limit, for the partial ones at both ends. */

@@ -187,6 +187,12 @@ final class ReplicaStream implements ShardReaders.Output {
     if (running == null) {
       return;
     }
+    try {
+      backlog.yieldMemory();
+    } catch (IOException e) {
+      fail(String.valueOf(e.getMessage()));
+      return;
+    }
     running.addNewShards();
     sendLibraries();
     sources.positions().ifPresent(lag::sample);

@@ -69,7 +69,7 @@ final class ShardReaders implements AutoCloseable {
     this.lock = lock;
     this.output = output;
     this.merger = new ChangeMerger(output::write);
-    this.queues = environment.pool().open(MemoryUse.CHANGE_RECORDS);
+    this.queues = environment.pool().open(MemoryUse.CHANGE_MERGES);
     startIndexes.forEach(this::start);
   }
 
@@ -168,7 +168,7 @@ final class ShardReaders implements AutoCloseable {
 
     @Override
     public void run() {
-      try (Reservation memory = environment.pool().open(MemoryUse.CHANGE_RECORDS)) {
+      try (Reservation memory = environment.pool().open(MemoryUse.CHANGE_MERGES)) {
         readAll(memory);
       } catch (InterruptedException e) {
         Thread.currentThread().interrupt();

@@ -9,6 +9,7 @@ import io.flotilla.node.heap.Reservation;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.util.Random;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.junit.jupiter.api.Test;
 
 final class BacklogTest {
@@ -38,6 +39,12 @@ final class BacklogTest {
         if (random.nextInt(20) == 0) {
           others.set(random.nextBoolean() ? 0 : node.pool.capacityBytes());
         }
+        if (random.nextInt(5) == 0) {
+          Reservation waiter = node.pool.open(MemoryUse.LARGE_REQUESTS);
+          waiter.await(node.pool.capacityBytes(), () -> {});
+          backlog.yieldMemory();
+          waiter.close();
+        }
         int free = (int) (LIMIT - (backlog.end() - backlog.start()));
         backlog.append(
             bytes(backlog.end(), random.nextInt(4) == 0 ? free : random.nextInt(free + 1)));
@@ -50,6 +57,24 @@ final class BacklogTest {
     }
     others.close();
     assertThat(node.pool.reservedBytes()).isZero();
+  }
+
+  @Test
+  void yieldsItsMemoryOnlyToAWaitingRequest() throws IOException {
+    try (Backlog backlog = new Backlog(node.environment(), LIMIT);
+        Reservation request = node.pool.open(MemoryUse.LARGE_REQUESTS)) {
+      backlog.append(bytes(0, LIMIT));
+      backlog.yieldMemory();
+      assertThat(node.pool.reservedBytes()).isGreaterThan(LIMIT);
+      AtomicBoolean served = new AtomicBoolean();
+      request.await(node.pool.maxTotalBytes() - Backlog.BLOCK_BYTES, () -> served.set(true));
+      assertThat(served).isFalse();
+
+      backlog.yieldMemory();
+
+      assertThat(served).isTrue();
+      assertThat(ByteString.copyFrom(backlog.read(0))).isEqualTo(bytes(0, Backlog.BLOCK_BYTES));
+    }
   }
 
   @Test

@@ -34,6 +34,9 @@ public final class FakeSources implements ChangeRpc {
   final MemoryPool pool = new MemoryPool(256 << 20);
   volatile boolean diskHasRoom = true;
 
+  /** Gets the reservation of each read, which then fails. */
+  volatile Consumer<Reservation> onRead = memory -> {};
+
   /** An environment with these nodes, which has no backups. */
   public StreamEnvironment environment() {
     MetadataState.Builder metadata = MetadataState.newBuilder().addShards(SHARD);
@@ -67,6 +70,7 @@ public final class FakeSources implements ChangeRpc {
   @Override
   public void read(Node node, ShardPosition after, Reservation memory, Consumer<ChangeBatch> output)
       throws IOException {
+    onRead.accept(memory);
     throw new IOException("unreachable");
   }
 
