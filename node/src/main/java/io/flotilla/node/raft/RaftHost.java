@@ -681,6 +681,7 @@ public final class RaftHost implements AutoCloseable {
   public void snapshotBeforeStop(BooleanSupplier mayContinue) {
     for (Replica replica : replicas.values()) {
       if (!mayContinue.getAsBoolean()) {
+        abandonSnapshots();
         return;
       }
       CompletableFuture<LogPosition> snapshot = replica.snapshots().prepareStop();
@@ -690,7 +691,7 @@ public final class RaftHost implements AutoCloseable {
               "stopping without waiting longer for snapshots, so the next start may replay more"
                   + " log: node={}. To wait longer, raise stop.snapshot-millis",
               self.brief());
-          replicas.values().forEach(each -> each.snapshots().abandon());
+          abandonSnapshots();
           return;
         }
         snapshot
@@ -699,6 +700,10 @@ public final class RaftHost implements AutoCloseable {
             .join();
       }
     }
+  }
+
+  private void abandonSnapshots() {
+    replicas.values().forEach(each -> each.snapshots().abandon());
   }
 
   /**
