@@ -24,7 +24,7 @@ final class ResultMemory {
 
   /** Makes the client's node repeat the search. Its client gets it only at the deadline. */
   static final Reply.Error BUSY =
-      Reply.error("OOM The search timed out while other searches and cursors held its memory");
+      Reply.error("OOM Other searches and cursors hold the memory that the search needs");
 
   private static final long MAX_BYTES = 1 << 30;
 
