@@ -7,6 +7,7 @@ import io.flotilla.chaos.cluster.Cluster;
 import io.flotilla.chaos.cluster.DirectoryArchive;
 import io.flotilla.chaos.cluster.NodeProcesses;
 import io.flotilla.chaos.cluster.Release;
+import io.flotilla.chaos.ledger.IndexedDocuments;
 import io.flotilla.chaos.ledger.LoadGenerator;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
@@ -26,6 +27,7 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.CleanupMode;
@@ -35,12 +37,14 @@ import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Under load, a cluster of an earlier release is upgraded node by node, downgraded, upgraded again
- * and finalized. No acknowledged write is lost, and mixed replicas have equal digests. If the
- * feature level rises, the earlier release must block finalization, and refuse to start after it.
+ * and finalized. No acknowledged write is lost, mixed replicas have equal digests, and every node
+ * finds all indexed documents. If the feature level rises, the earlier release must block
+ * finalization, and refuse to start after it.
  */
 @Tag("cluster")
 final class RollingUpgradeTest {
-  private static final int RELEASED_LEVEL = 4;
+  private static final int RELEASED_LEVEL = 5;
+  private static final int SEARCH_LEVEL = 5;
   private static final int ARCHIVE_LEVEL = 4;
   private static final int NODES = 3;
 
@@ -51,19 +55,22 @@ final class RollingUpgradeTest {
   @TempDir(cleanup = CleanupMode.ON_SUCCESS)
   private Path directory = Path.of("");
 
+  /** Null if the earlier release has no search. */
+  private @Nullable IndexedDocuments documents;
+
   @Test
-  void level4NodesUpgradeAndDowngradeUntilFinalized() throws Exception {
-    upgradeFrom("7452437d", RELEASED_LEVEL, false);
+  void lastReleaseNodesUpgradeAndDowngradeUntilFinalized() throws Exception {
+    upgradeFrom("a4f52948", RELEASED_LEVEL, false);
   }
 
   @Test
   @Tag("soak")
-  void level4ClusterDowngradesUntilFinalizedAndKeepsItsArchive() throws Exception {
-    upgradeFrom("7452437d", RELEASED_LEVEL, true);
+  void lastReleaseDowngradesUntilFinalizedAndKeepsItsArchive() throws Exception {
+    upgradeFrom("a4f52948", RELEASED_LEVEL, true);
   }
 
   @ParameterizedTest
-  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3"})
+  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3", "7452437d, 4"})
   @Tag("soak")
   void wholeClusterDowngradesUntilFinalized(String release, int level) throws Exception {
     upgradeFrom(release, level, true);
@@ -78,6 +85,7 @@ final class RollingUpgradeTest {
             NodeProcesses.start(directory, NODES, SETTINGS, false, previous, Set.of());
         LoadGenerator generator = LoadGenerator.start(cluster.clients(), TestSeed.get())) {
       generator.awaitProgress(TestTimeouts.WAIT);
+      documents = previousLevel >= SEARCH_LEVEL ? new IndexedDocuments(cluster.clients()) : null;
       DirectoryArchive archive =
           new DirectoryArchive(cluster, directory.resolve("archive"), current);
       boolean archives = downgradeAll && previousLevel >= ARCHIVE_LEVEL;
@@ -146,19 +154,24 @@ final class RollingUpgradeTest {
     assertThat(result.output()).containsOnlyOnce("from_millis").doesNotContain("\"cause\"");
   }
 
-  private static void roll(
-      NodeProcesses cluster, LoadGenerator generator, Map<String, String> release) {
+  private void roll(NodeProcesses cluster, LoadGenerator generator, Map<String, String> release) {
     for (int node = 0; node < NODES; node++) {
       restart(cluster, generator, node, release);
     }
   }
 
-  private static void restart(
+  private void restart(
       NodeProcesses cluster, LoadGenerator generator, int node, Map<String, String> release) {
     assertThat(cluster.terminate(node).get()).isPresent();
     generator.awaitProgress(TestTimeouts.WAIT);
+    if (documents != null) {
+      documents.add();
+    }
     cluster.start(node, release);
     cluster.awaitHealthy();
+    if (documents != null) {
+      documents.assertAllFound();
+    }
     generator.awaitProgress(TestTimeouts.WAIT);
     // A leader change during the comparison leaves a group without a verdict.
     List<VerifyVerdict> verdicts =
