@@ -1,41 +1,38 @@
-# The parts of the release checks. Sourced by .ci/release, after .ci/results.sh.
+# The parts of the release checks. Sourced by .ci/release, after .ci/release-rule.sh.
 #
 # The functions run as conditions, so `set -e` does not apply to them.
 
-# release_parts: prints "NAME MINUTES COMMAND…" for each part. The minutes are estimates for two 2.0 GHz cores, and at most 40.
+# release_parts: prints "NAME MINUTES COMMAND…" for each part, first those that are most likely to fail: CI never runs them, and they put
+# the nodes under pressure. The minutes are estimates for two 2.0 GHz cores, and at most 40.
 release_parts() {
   local run
-  .ci/run --list | awk '{ print $1, ($1 == "core" ? 16 : 13), ".ci/run --share", $1 }'
   cat <<'END'
-upgrade 12 soak RollingUpgradeTest#level4*
-packages 16 packages_from_clone
-END
-  for run in containers:13 three-nodes:16 five-nodes:20 partial-failures:11 plain-ports:10 transactions:10 \
-    overload:8 slow-link:5 archive:8; do
-    echo "chaos-${run%:*} ${run#*:} chaos_run ${run%:*} off"
-    echo "local-reads-${run%:*} ${run#*:} chaos_run ${run%:*} replicas"
-  done
-  cat <<'END'
-self-test-1 14 self_test 1 4
-self-test-2 14 self_test 2 4
-self-test-3 14 self_test 3 4
-self-test-4 14 self_test 4 4
-kubernetes-1 24 kubernetes 1 2
-kubernetes-2 24 kubernetes 2 2
-soak-older-upgrades 18 soak RollingUpgradeTest,!RollingUpgradeTest#level4*
+soak-large-requests 15 soak LargeRequestsTest,AmplificationTest,!AmplificationTest#noCommand*
+soak-memory 35 soak MemoryRuleTest -Dmemory.minutes=30
+soak-amplification-shards 15 amplification noCommandAcrossShardsCrashesNode
+soak-amplification-plain 15 amplification noCommandAtAllPlainPortsCrashesNode
+soak-amplification-cluster 15 amplification noCommandCrashesNode
+soak-other 20 other_soak_tests
 soak-clients 8 soak BullMqTest,NodeRedisTest,SearchLibrariesTest,MonitoringTest
 soak-image 8 with_docker soak ImageTest,FlotillaContainerTest
+END
+  for run in overload:8 slow-link:5 partial-failures:11 five-nodes:20 plain-ports:10 transactions:10 three-nodes:16 \
+    containers:13 archive:8; do
+    echo "local-reads-${run%:*} ${run#*:} chaos_run local-reads-${run%:*} ${run%:*} replicas"
+    echo "chaos-${run%:*} ${run#*:} chaos_run chaos-${run%:*} ${run%:*} off"
+  done
+  cat <<'END'
+kubernetes-1 24 kubernetes 1 2
+kubernetes-2 24 kubernetes 2 2
+upgrade 12 soak RollingUpgradeTest#lastRelease*
+soak-older-upgrades 24 soak RollingUpgradeTest,!RollingUpgradeTest#lastRelease*
+packages 16 packages_from_clone
 soak-simulations 15 soak ShardSimulationTest,ForwardingSimulationTest
 soak-budgets 20 soak CommandTableBudgetTest,LongestCommandTest
-soak-large-requests 15 soak LargeRequestsTest,AmplificationTest,!AmplificationTest#noCommand*
-soak-amplification-cluster 15 amplification noCommandCrashesNode
-soak-amplification-plain 15 amplification noCommandAtAllPlainPortsCrashesNode
-soak-amplification-shards 15 amplification noCommandAcrossShardsCrashesNode
-soak-memory 35 soak MemoryRuleTest -Dmemory.minutes=30
 soak-porcupine 3 soak PorcupineVerdictsTest
-soak-other 20 other_soak_tests
 soak-timing 8 bin/conformance --timing
 END
+  .ci/run --list | awk '{ print $1, ($1 == "core" ? 16 : 13), ".ci/run --share", $1 }'
 }
 
 # slice K N: prints the Kth of N consecutive groups of the lines on standard input. Fails if it is empty.
@@ -67,22 +64,13 @@ amplification() {
 }
 
 # The reports outlive the checkout, like the results.
-# shellcheck disable=SC2154 # .ci/results.sh sets it
-chaos_reports() {
-  echo "${results%/*}/chaos/$(digest_of chaos | cut -c 1-12)"
-}
+# shellcheck disable=SC2154 # .ci/results.sh and .ci/release-rule.sh set them
+chaos_reports="${results%/*}/chaos/${first_commit:0:12}"
 
-# chaos_run NAME LOCAL_READS
+# chaos_run PART NAME LOCAL_READS
 chaos_run() {
-  local command=(bin/chaos "--release=$1" --local-reads "$2" --report "$(chaos_reports)")
-  if [ "$1" = containers ]; then with_docker "${command[@]}"; else "${command[@]}"; fi
-}
-
-# self_test K N
-self_test() {
-  local bugs
-  bugs="$(bin/chaos --list | awk '!/^ / { inside = /--self-test:$/; next } inside { print $1 }' | slice "$@" | paste -s -d, -)" \
-    && bin/chaos "--self-test=$bugs"
+  local command=(bin/chaos "--release=$2" --local-reads "$3" --report "$chaos_reports/$1")
+  if [ "$2" = containers ]; then with_docker "${command[@]}"; else "${command[@]}"; fi
 }
 
 # kubernetes K N

@@ -2,7 +2,8 @@
 # bin/lib/plan.sh.
 #
 # They are outside the checkout, so that a run in a fresh clone knows them. Each line is "COMMIT PART RESULT SECONDS DIGEST". A result
-# counts for every commit in which the part has that digest. .ci/passed carries passes to other hosts, whose own results override it.
+# counts for every commit in which the part has that digest, and for a release see .ci/release-rule.sh. .ci/passed carries passes to other
+# hosts, whose own results override it.
 
 results="${XDG_STATE_HOME:-$HOME/.local/state}/flotilla/ci-results"
 mkdir -p "${results%/*}" && touch "$results"
@@ -24,13 +25,10 @@ selection_of() {
   ' .ci/durations | LC_ALL=C sort
 }
 
-# The longest parts compile no tests and no benchmarks, so a change to those does not repeat them.
+# Chaos runs compile no tests and no benchmarks, so a change to those does not repeat them.
 digest_of() {
   local unused=()
-  case "$1" in
-    chaos* | local-reads-* | self-test-*) unused=(':!*/src/test/*' ':!bench' ':!deploy/helm') ;;
-    kubernetes-*) unused=(':!*/src/test/*' ':!bench' ':!chaos-tests/src') ;;
-  esac
+  [[ "$1" != chaos-* ]] || unused=(':!*/src/test/*' ':!bench' ':!deploy/helm')
   { git ls-files --stage -- "${code_paths[@]}" "${unused[@]}" && selection_of "$1"; } | git hash-object --stdin
 }
 
@@ -58,15 +56,19 @@ with_result() {
   [ "$result" != failed ]
 }
 
+# all_results: prints the saved passes, and then this host's results.
+all_results() {
+  [ ! -f .ci/passed ] || cat .ci/passed
+  cat "$results"
+}
+
 # last_result PART [DIGEST]: prints "RESULT SECONDS COMMIT" of the part's latest run on this host, or nothing. With a digest, a saved
 # pass counts too.
 last_result() {
-  local files=("$results")
-  [ -z "${2-}" ] || [ ! -f .ci/passed ] || files=(.ci/passed "$results")
-  awk -v part="$1" -v digest="${2-}" '
+  if [ -n "${2-}" ]; then all_results; else cat "$results"; fi | awk -v part="$1" -v digest="${2-}" '
     $2 == part && (digest == "" || $5 == digest) { last = $3 " " $4 " " $1 }
     END { print last }
-  ' "${files[@]}"
+  '
 }
 
 # passing_seconds PART: prints the duration of the part's latest pass on any code, or nothing.
@@ -99,12 +101,13 @@ require_no_failed_share() {
   return 1
 }
 
-# print_results PART…: prints each part's result on this code or else its latest one, and succeeds if all have passed on this code.
+# print_results FUNCTION PART…: prints each part's result according to the function, such as current_result, or else its latest one.
+# Succeeds if all have passed.
 print_results() {
   local part result seconds commit code=0
   printf '%-28s %-10s %7s  %s\n' Part Result Seconds Commit
-  for part in "$@"; do
-    read -r result seconds commit <<<"$(current_result "$part")"
+  for part in "${@:2}"; do
+    read -r result seconds commit <<<"$("$1" "$part")"
     [ "$result" = passed ] || code=1
     [ -n "$result" ] || read -r result seconds commit <<<"$(last_result "$part" | sed 's/^passed/outdated/')"
     printf '%-28s %-10s %7s  %s\n' "$part" "${result:-not run}" "$seconds" "${commit:0:8}${commit:40}"

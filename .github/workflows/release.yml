@@ -17,7 +17,9 @@ jobs:
     timeout-minutes: 5
     steps:
       - uses: actions/checkout@v7
-        with: { persist-credentials: false }
+        with: { fetch-depth: 0, persist-credentials: false } # a pass counts for later commits
+      - name: Verify that the release checks have passed
+        run: .ci/release --status
       - name: Verify the version and extract its notes
         run: .ci/release-notes "${GITHUB_REF_NAME#v}" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >notes
       - name: Package the chart with this release's image as its default

@@ -69,6 +69,17 @@ jobs:
         with: { distribution: temurin, java-version: 25 }
       - run: bin/test --soak --seed "$SEED" -Dit.test=MemoryRuleTest
 
+  # Tests the harness: it must find each injected bug.
+  self-test:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v7
+        with: { persist-credentials: false }
+      - uses: actions/setup-java@v6
+        with: { distribution: temurin, java-version: 25 }
+      - run: bin/chaos --self-test
+
   manifests:
     runs-on: ubuntu-24.04
     timeout-minutes: 45

@@ -23,10 +23,9 @@ final class ReleaseChecksTest {
   @BeforeEach
   void createRepository() throws Exception {
     StubCheckout checkout = ci.checkout();
-    checkout.copy(".ci/release", ".ci/release-parts.sh");
-    stub(
-        "bin/chaos",
-        "Faults:\\n  kill x\\n\\nBugs, --self-test:\\n  a x\\n  b x\\n  c x\\n  d x\\n  e x\\n\\nRuns:\\n  f x\\n");
+    checkout.copy(".ci/release", ".ci/release-parts.sh", ".ci/release-rule.sh");
+    checkout.write("pom.xml", "  <version>1.0.0</version>\n");
+    stub("bin/chaos", "");
     stub("deploy/helm/soak", "a\\nb\\nc\\n");
     stub("bin/conformance", "");
     checkout.stub(
@@ -47,7 +46,7 @@ final class ReleaseChecksTest {
             """
             [ "$1" != --list ] || exec printf '%s'
             echo "ran ${0##*/} $*"
-            [ "$4" != --report ] || mkdir -p "$5/release-0123"
+            [ "$4" != --report ] || mkdir -p "$5/release-${BUILD:-0123}"
             [ "$FAIL" != "$1" ] || exit 69
             """
                 .formatted(list));
@@ -79,69 +78,102 @@ final class ReleaseChecksTest {
             "soak a b",
             "soak c",
             "-Dit.test=a/NewImageTest.java");
-    assertThat(calls)
-        .filteredOn(call -> call.contains("--self-test="))
-        .map(call -> call.replaceFirst(".*=", ""))
-        .containsExactly("a,b", "c", "d", "e");
     assertThat(calls).filteredOn(call -> call.contains("--local-reads off")).hasSize(9);
     assertThat(calls).filteredOn(call -> call.contains("--local-reads replicas")).hasSize(9);
     assertThat(run(0, ".ci/release")).containsExactly("conformance --timing");
   }
 
-  @Test
-  void onlyChangedCodeRepeatsPartAndDiscardsItsReports() throws Exception {
-    assertThat(run(0, ".ci/release '*-archive' chaos-archive")).hasSize(2);
-    ci.run(
-        0,
-        "mkdir docs bench chaos-tests && touch README.md docs/a.svg bench/a.json chaos-tests/release.json && "
-            + COMMIT);
+  /** Verifies the exit code, and returns the names of the parts in the order in which they ran. */
+  private List<String> started(int exitCode, String commandLine) throws Exception {
+    return ci.run(
+        exitCode,
+        "out=$(%s); code=$?; echo \"$out\" | sed -n 's/^[0-9:]* \\(.*\\): about .*/ran \\1/p'; exit $code"
+            .formatted(commandLine));
+  }
 
-    assertThat(run(0, "echo edit >README.md && .ci/release '*-archive'")).isEmpty();
-    run(0, ".ci/release --status '*-archive'");
+  private static String add(String file) {
+    return "mkdir -p \"$(dirname %1$s)\" && echo line >>%1$s && %2$s && ".formatted(file, COMMIT);
+  }
+
+  @Test
+  void fixRepeatsFailedPartFirstAndThenTheGate() throws Exception {
+    assertThat(started(1, "FAIL=--timing .ci/release")).startsWith("soak-large-requests");
+
+    assertThat(started(0, CHANGE + " && .ci/release"))
+        .containsExactly(
+            "soak-timing",
+            "chaos-transactions",
+            "chaos-three-nodes",
+            "upgrade",
+            "packages",
+            "test",
+            "lint",
+            "core");
+    assertThat(started(0, add("docs/page.md") + ".ci/release upgrade 1")).isEmpty();
+    assertThat(started(0, add("node/src/test/A.java") + ".ci/release upgrade 'chaos-t*'"))
+        .containsExactly("upgrade");
+  }
+
+  @Test
+  void newVersionPatchOrFormatRepeatsEveryPart() throws Exception {
+    String check = ".ci/release chaos-archive";
+    run(0, check);
+
+    for (String change :
+        List.of(
+            add("node/ratis/a.patch"),
+            add("statemachine/src/test/resources/golden/snapshot/a.bin"),
+            "sed -i s/1.0.0/1.0.1/ pom.xml && " + COMMIT + " && ")) {
+      run(1, change + ".ci/release --status chaos-archive");
+      run(1, ".ci/release --publish");
+      assertThat(started(0, check)).containsExactly("chaos-archive");
+    }
+    assertThat(started(0, add("pom.xml") + check)).isEmpty();
+  }
+
+  @Test
+  void onlyResultsOfCommittedAncestorsCount() throws Exception {
+    run(0, CHANGE + " && .ci/release soak-timing 1");
+
+    run(1, "touch new && .ci/release --status soak-timing");
+    assertThat(run(1, ".ci/release soak-timing")).isEmpty();
+    run(0, "rm new && .ci/release --status soak-timing");
+    run(1, CHANGE + " && ! FAIL=1 .ci/run --share 1 && .ci/release --status 1");
+    run(0, "git reset -q --hard HEAD~ && .ci/release --status 1");
+    run(1, "git reset -q --hard HEAD~ && .ci/release --status soak-timing");
+  }
+
+  @Test
+  void eachChaosRunIsPublishedFromItsLastBuild() throws Exception {
+    String checks = ".ci/release chaos-archive chaos-overload";
+    run(1, "BUILD=b FAIL=--release=archive " + checks);
+    ci.run(0, "touch -t 200001010000 \"$XDG_STATE_HOME\"/flotilla/chaos/*/*/*");
+    run(0, CHANGE + " && BUILD=a " + checks);
+
     assertThat(ci.run(0, "git clone -q . clone && clone/.ci/release --publish"))
         .singleElement()
         .asString()
-        .matches("chaos --publish /.*/release-0123");
-
-    assertThat(run(1, "mkdir node && touch node/a.json && .ci/release chaos-archive")).isEmpty();
-    run(1, COMMIT + " && .ci/release --status chaos-archive");
-    run(1, ".ci/release --publish");
-    assertThat(run(0, ".ci/release chaos-archive")).hasSize(1);
+        .matches("chaos --publish \\S+/chaos-archive/release-a \\S+/chaos-overload/release-b");
   }
 
   @Test
-  void testsAndBenchmarksRepeatOnlyThePartsThatBuildThem() throws Exception {
-    String checks = ".ci/release chaos-archive kubernetes-2 soak-timing";
-    String add = "mkdir -p %1$s && touch %1$s/package.json && " + COMMIT + " && " + checks;
-    run(0, checks);
-
-    for (String directory : List.of("node/src/test", "bench/a")) {
-      assertThat(run(0, add.formatted(directory))).containsExactly("conformance --timing");
-    }
-    assertThat(run(0, add.formatted("deploy/helm"))).hasSize(2).noneMatch(c -> c.contains("chaos"));
-    assertThat(run(0, add.formatted("node/src/main"))).hasSize(3);
-  }
-
-  @Test
-  void savedPassesCountOnAnotherHostUntilTheCodeChanges() throws Exception {
-    String checks = ".ci/release 1 chaos-archive kubernetes-2 soak-timing";
+  void savedPassesCountOnAnotherHost() throws Exception {
+    String checks = ".ci/release 1 chaos-archive upgrade soak-timing";
     String save = ".ci/release --save && " + COMMIT;
     String newHost = "export XDG_STATE_HOME=\"$(mktemp -d \"$XDG_STATE_HOME/XXXX\")\" && ";
     run(1, "FAIL=--timing " + checks);
     ci.run(0, save);
 
-    assertThat(run(0, newHost + checks))
-        .as("the failed part, and the run whose report is not published")
-        .satisfiesExactly(
-            call -> assertThat(call).startsWith("chaos --release=archive"),
-            call -> assertThat(call).isEqualTo("conformance --timing"));
+    assertThat(started(0, newHost + checks))
+        .as("the run whose report is not published, and the failed part")
+        .containsExactly("chaos-archive", "soak-timing");
 
-    ci.run(0, "mkdir chaos-tests && echo '\"0123\"' >chaos-tests/release.json && " + save);
+    ci.run(0, "mkdir chaos-tests && echo '\"1.0.0 (abc)\"' >chaos-tests/release.json && " + save);
     assertThat(run(0, newHost + checks + " && " + save)).containsExactly("conformance --timing");
     assertThat(run(0, newHost + checks)).isEmpty();
 
     run(1, newHost + "! FAIL=1 .ci/run --share 1 && .ci/release --status 1");
-    assertThat(run(0, newHost + CHANGE + " && " + checks)).hasSize(4);
+    assertThat(started(0, newHost + CHANGE + " && " + checks)).containsExactly("upgrade");
   }
 
   @Test
@@ -152,8 +184,8 @@ final class ReleaseChecksTest {
     run(1, "FAIL=c .ci/release kubernetes-2");
     run(1, "FAIL=package .ci/release packages");
     run(1, "FAIL=package--check .ci/release packages");
-    stub("bin/chaos", "");
-    assertThat(run(1, COMMIT + " && .ci/release self-test-1")).isEmpty();
+    stub("deploy/helm/soak", "");
+    assertThat(run(1, COMMIT + " && .ci/release kubernetes-1")).isEmpty();
   }
 
   @Test
@@ -161,7 +193,7 @@ final class ReleaseChecksTest {
     assertThat(run(1, ".ci/release --within 10 kubernetes-2 soak-timing"))
         .containsExactly("conformance --timing");
 
-    assertThat(run(0, CHANGE + " && .ci/release --within 2 soak-timing"))
+    assertThat(run(0, add("node/ratis/a.patch") + ".ci/release --within 2 soak-timing"))
         .as("a measured duration replaces the estimate")
         .hasSize(1);
     assertThat(ci.run(0, ".ci/release --list | sed 's/.* /ran /'"))

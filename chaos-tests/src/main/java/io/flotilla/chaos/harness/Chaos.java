@@ -9,6 +9,7 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -187,10 +188,11 @@ public final class Chaos implements Callable<Integer> {
 
   @Option(
       names = "--publish",
+      arity = "1..*",
       paramLabel = "DIR",
       description =
           "Write the results of --release to " + ReleaseResults.FILE + " and the manual, and exit.")
-  private @Nullable Path publish;
+  private List<Path> publish = List.of();
 
   @Option(
       names = "--list",
@@ -210,9 +212,9 @@ public final class Chaos implements Callable<Integer> {
       return 0;
     }
     if (summary != null) {
-      return withReports(summary, reports -> System.out.print(Summary.of(reports)));
+      return withReports(List.of(summary), reports -> System.out.print(Summary.of(reports)));
     }
-    if (publish != null) {
+    if (!publish.isEmpty()) {
       return withReports(publish, Chaos::publish);
     }
     if (!LocalReadsCheck.MODES.contains(localReads)) {
@@ -316,9 +318,13 @@ public final class Chaos implements Callable<Integer> {
     void accept(List<Result> reports) throws IOException;
   }
 
-  private static int withReports(Path directory, ReportsAction action) {
+  private static int withReports(List<Path> directories, ReportsAction action) {
     try {
-      action.accept(Report.readAll(directory));
+      List<Result> reports = new ArrayList<>();
+      for (Path directory : directories) {
+        reports.addAll(Report.readAll(directory));
+      }
+      action.accept(reports);
       return 0;
     } catch (IOException | IllegalArgumentException e) {
       System.out.println(e.getMessage());

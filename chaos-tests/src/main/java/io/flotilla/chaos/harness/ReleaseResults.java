@@ -15,6 +15,7 @@ import tools.jackson.databind.json.JsonMapper;
  * The published summary of a release's chaos runs. It includes every attempt, so that repeating a
  * run does not hide a violation.
  *
+ * @param testbed that of one run; the others may have tested other commits of its version
  * @param date the day on which the last run started, in UTC
  * @param faults the statistics of each fault that was injected
  */
@@ -40,7 +41,7 @@ record ReleaseResults(
   /**
    * Summarizes reports. Those with local reads are optional.
    *
-   * @throws IllegalArgumentException unless they are complete release runs of one build
+   * @throws IllegalArgumentException unless they are complete release runs of one version
    */
   static ReleaseResults of(Collection<Result> reports) {
     List<String> problems = new ArrayList<>();
@@ -64,7 +65,7 @@ record ReleaseResults(
     }
     List<Testbed> testbeds = reports.stream().map(Result::testbed).distinct().toList();
     if (testbeds.stream().map(Testbed::withoutCommit).distinct().count() > 1) {
-      problems.add("the runs differ in their build, machine or node options: " + testbeds);
+      problems.add("the runs differ in their version, machine or node options: " + testbeds);
     }
     if (!problems.isEmpty()) {
       throw new IllegalArgumentException(String.join("\n", problems));

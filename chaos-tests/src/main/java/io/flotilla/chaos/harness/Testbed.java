@@ -40,9 +40,9 @@ record Testbed(String version, String build, String machine, String nodeOptions)
         System.getenv().getOrDefault("FLOTILLA_NODE_OPTS", ""));
   }
 
-  /** Commits that differ only in their documentation have the same build. */
+  /** Omits the commit and the build, because a run counts for all later fixes of its version. */
   Testbed withoutCommit() {
-    return new Testbed(version.replaceFirst(" .*", ""), build, machine, nodeOptions);
+    return new Testbed(version.replaceFirst(" .*", ""), "", machine, nodeOptions);
   }
 
   static String digest(Path distribution) throws IOException {

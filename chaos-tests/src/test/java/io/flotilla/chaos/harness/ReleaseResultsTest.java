@@ -142,8 +142,8 @@ final class ReleaseResultsTest {
   }
 
   @Test
-  void sameBuildOfAnotherCommitIsPublished() throws IOException {
-    reports.add(report(LAST, LAST.time(), new Testbed("9.9.9 (def)", "0123", "2 CPUs, Test", "")));
+  void anotherCommitOfTheVersionIsPublished() throws IOException {
+    reports.add(report(LAST, LAST.time(), new Testbed("9.9.9 (def)", "4567", "2 CPUs, Test", "")));
 
     publish();
 
@@ -178,9 +178,9 @@ final class ReleaseResultsTest {
   }
 
   @Test
-  void runOfAnotherBuildIsRefused() {
-    reports.add(report(LAST, LAST.time(), new Testbed("9.9.9 (abc)", "4567", "2 CPUs, Test", "")));
-    assertRefused("the runs differ in their build");
+  void runOfAnotherVersionIsRefused() {
+    reports.add(report(LAST, LAST.time(), new Testbed("9.9.8 (abc)", "4567", "2 CPUs, Test", "")));
+    assertRefused("the runs differ in their version");
   }
 
   @Test
