@@ -97,7 +97,7 @@ final class ColdBenchmark implements Callable<Integer> {
     int node = (leader + cluster.nodes() - 1) % cluster.nodes();
     ProcessHandle process = cluster.process(node);
     process.destroy();
-    Workspace.await("the node has exited", Duration.ofMinutes(1), () -> !process.isAlive());
+    Workspace.awaitExit(process, Duration.ofMinutes(1));
     cluster.up();
     cluster.awaitHealthy();
     SET.run(cluster.plainPort(cluster.leaderOf(0)), following);

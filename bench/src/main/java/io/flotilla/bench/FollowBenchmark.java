@@ -134,7 +134,7 @@ final class FollowBenchmark implements Callable<Integer> {
           () -> !process.isAlive() || copiedKeys(cluster) > keys / 4);
       ProcessHandle leader = cluster.process(cluster.leaderOf(1));
       leader.destroyForcibly();
-      Workspace.await("the leader has exited", TIMEOUT, () -> !leader.isAlive());
+      Workspace.awaitExit(leader, TIMEOUT);
       cluster.up();
       command(source.port(), "CLIENT", "KILL", "TYPE", "replica");
       awaitCaughtUp(process, log);

@@ -121,7 +121,7 @@ final class RestartBenchmark implements Callable<Integer> {
               killed,
               () -> {
                 killed.destroyForcibly();
-                awaitExit(killed);
+                Workspace.awaitExit(killed, TIMEOUT);
                 cluster.up();
               }));
 
@@ -151,11 +151,7 @@ final class RestartBenchmark implements Callable<Integer> {
     }
 
     private KeyLoad load(int firstNode) {
-      List<Integer> ports =
-          IntStream.range(firstNode, firstNode + nodes.size())
-              .mapToObj(index -> cluster.plainPort(index % nodes.size()))
-              .toList();
-      return new KeyLoad(ports, KeyShape.STRINGS, 0, keys(), true);
+      return new KeyLoad(cluster.plainPortsFrom(firstNode), KeyShape.STRINGS, 0, keys(), true);
     }
 
     private boolean isWritingSnapshot() {
@@ -171,7 +167,7 @@ final class RestartBenchmark implements Callable<Integer> {
       CompletableFuture<Double> seconds =
           CompletableFuture.supplyAsync(
               () -> {
-                awaitExit(old);
+                Workspace.awaitExit(old, TIMEOUT);
                 long startNanos = System.nanoTime();
                 Workspace.await("the node is ready", TIMEOUT, this::isReady);
                 return (System.nanoTime() - startNanos) / 1e9;
@@ -180,10 +176,6 @@ final class RestartBenchmark implements Callable<Integer> {
       load(node + 1).openLoop(restarted::isDone);
       restarted.join();
       return seconds.join();
-    }
-
-    private static void awaitExit(ProcessHandle process) {
-      Workspace.await("the node has exited", TIMEOUT, () -> !process.isAlive());
     }
 
     private boolean isReady() {

@@ -7,7 +7,6 @@ import java.time.Duration;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** A cluster that starts with one shard, and has default settings, plain ports and GC logs. */
@@ -49,10 +48,7 @@ public final class FlotillaReplicaSet implements ReplicaSet {
 
   @Override
   public List<Integer> ports() {
-    int leader = cluster.leaderOf(0);
-    return IntStream.range(leader, leader + cluster.nodes())
-        .mapToObj(node -> cluster.plainPort(node % cluster.nodes()))
-        .toList();
+    return cluster.plainPortsFrom(cluster.leaderOf(0));
   }
 
   @Override
@@ -130,7 +126,7 @@ public final class FlotillaReplicaSet implements ReplicaSet {
   private void kill(int node) {
     ProcessHandle process = cluster.process(node);
     process.destroyForcibly();
-    Workspace.await("the node has exited", TIMEOUT, () -> !process.isAlive());
+    Workspace.awaitExit(process, TIMEOUT);
   }
 
   @Override

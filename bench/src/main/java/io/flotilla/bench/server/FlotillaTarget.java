@@ -27,6 +27,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -347,6 +348,13 @@ public final class FlotillaTarget implements Target {
 
   public int plainPort(int node) {
     return cluster.port(node, Listener.PLAIN);
+  }
+
+  /** Returns the plain ports of all nodes, starting with this node's. */
+  public List<Integer> plainPortsFrom(int first) {
+    return IntStream.range(first, first + nodes())
+        .mapToObj(node -> plainPort(node % nodes()))
+        .toList();
   }
 
   List<Integer> ports(Listener listener) {

@@ -72,6 +72,11 @@ public final class Workspace implements AutoCloseable {
     }
   }
 
+  /** Waits until a process has exited, which need not be a child of this one. */
+  public static void awaitExit(ProcessHandle process, Duration timeout) {
+    await("process " + process.pid() + " has exited", timeout, () -> !process.isAlive());
+  }
+
   public static void pause(Duration duration) {
     try {
       Thread.sleep(duration.toMillis());
