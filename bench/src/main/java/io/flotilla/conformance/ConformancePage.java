@@ -1,11 +1,8 @@
 package io.flotilla.conformance;
 
-import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Comparator;
 import java.util.HashMap;
-import java.util.IntSummaryStatistics;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
@@ -13,13 +10,10 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Generates the reference page, which has a column for each {@link RecordedRun}, and the README's
- * summary. A test checks that both match the recorded results.
+ * Generates the reference page, which has a column for each {@link RecordedRun}. A test checks that
+ * it matches the recorded results.
  */
 final class ConformancePage {
-  private static final String BEGIN = "<!-- bin/conformance --update writes this -->";
-  private static final String END = "<!-- to here -->";
-
   private static final Map<RecordedRun.Failure, String> CAUSES =
       Map.of(
           new RecordedRun.Failure("unit/keyspace", "RANDOMKEY"),
@@ -34,38 +28,9 @@ final class ConformancePage {
     this.runs = RecordedRun.readAll(lists, version);
   }
 
-  /** Regenerates the page and the summary in this repository. */
+  /** Regenerates the page in this repository. */
   void write(Path root) {
     Scores.write(root.resolve("docs/reference/conformance.md"), markdown());
-    Path readme = root.resolve("README.md");
-    try {
-      Scores.write(readme, updateReadme(Files.readString(readme)));
-    } catch (IOException e) {
-      throw new ConformanceException("the README cannot be read: " + e, e);
-    }
-  }
-
-  /** Returns the README with the text between the two markers regenerated. */
-  String updateReadme(String readme) {
-    int begin = readme.indexOf(BEGIN);
-    int end = readme.indexOf(END, begin);
-    if (begin < 0 || end < 0) {
-      throw new ConformanceException("the README is missing the score markers");
-    }
-    return readme.substring(0, begin + BEGIN.length()) + summary() + readme.substring(end);
-  }
-
-  private String summary() {
-    IntSummaryStatistics percent =
-        runs.stream()
-            .mapToInt(run -> 100 * run.score().passing() / run.score().total())
-            .summaryStatistics();
-    return """
-
-    Depending on the port and the number of shards, Flotilla passes %d%% to %d%% of the applicable tests in Redis %s's own suite;
-    [Conformance](docs/reference/conformance.md) explains the others.
-    """
-        .formatted(percent.getMin(), percent.getMax(), version);
   }
 
   String markdown() {

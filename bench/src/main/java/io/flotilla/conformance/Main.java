@@ -393,7 +393,7 @@ public final class Main implements Callable<Integer> {
     return score;
   }
 
-  /** Saves the score and regenerates the reference page and the README summary. */
+  /** Saves the score and regenerates the reference page. */
   private void writeScore(Score score, String version) {
     Path file =
         lists.resolve("score-" + version + Setup.scoreSuffix(mode(), withoutHashTags) + ".json");
@@ -402,7 +402,7 @@ public final class Main implements Callable<Integer> {
             .with(shards, score);
     scores.write(file);
     new ConformancePage(lists, version).write(lists.resolve("../..").normalize());
-    System.out.println("Updated " + file + ", the conformance page and the README");
+    System.out.println("Updated " + file + " and the conformance page");
   }
 
   private void write(

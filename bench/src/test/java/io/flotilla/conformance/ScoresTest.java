@@ -50,18 +50,16 @@ final class ScoresTest {
     assertThat(after.total()).isEqualTo(15);
   }
 
-  /** Run with -Dreference.write=true to regenerate both from the recorded results. */
+  /** Run with -Dreference.write=true to regenerate it from the recorded results. */
   @Test
-  void pageAndReadmeMatchRecordedResults() throws IOException {
+  void pageMatchesRecordedResults() throws IOException {
     ConformancePage page = new ConformancePage(LISTS, "7.0.15");
     if (Boolean.getBoolean("reference.write")) {
       page.write(ROOT);
     }
-    String readme = Files.readString(ROOT.resolve("README.md"));
 
     assertThat(Files.readString(ROOT.resolve("docs/reference/conformance.md")))
         .isEqualTo(page.markdown());
-    assertThat(readme).isEqualTo(page.updateReadme(readme));
   }
 
   @Test
@@ -89,10 +87,6 @@ final class ScoresTest {
         .contains("## Failures\n\n- Cluster, 3 shards: \"c\" in unit/sort.\n\n")
         .contains("| needs x | | 1 |\n")
         .contains("Every test passes in unit/quit.");
-    assertThat(
-            new ConformancePage(lists, "7.0.15")
-                .updateReadme(Files.readString(ROOT.resolve("README.md"))))
-        .contains("passes 66% to 100% of");
   }
 
   @Test

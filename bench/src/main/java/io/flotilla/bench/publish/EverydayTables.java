@@ -11,7 +11,6 @@ final class EverydayTables {
   private static final String WAITAOF_RATIO = "ratio_to_waitaof";
   static final List<Page> PAGES =
       List.of(
-          new Page("README.md", List.of(new Page.Block(BENCHMARK, Headlines::everyday))),
           new Page(
               "docs/performance.md", List.of(new Page.Block(BENCHMARK, EverydayTables::render))));
 
@@ -27,7 +26,7 @@ final class EverydayTables {
   }
 
   /** Names the node that the clients use, and the mode of local reads. */
-  static String placement(String role, String mode) {
+  private static String placement(String role, String mode) {
     return "At a " + role + (mode.equals("off") ? "" : ", local reads `" + mode + "`");
   }
 

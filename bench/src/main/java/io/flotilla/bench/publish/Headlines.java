@@ -1,92 +1,81 @@
 package io.flotilla.bench.publish;
 
-import static io.flotilla.bench.publish.Tables.CLUSTER;
-import static io.flotilla.bench.publish.Tables.DEFAULT_SHARDS;
-import static io.flotilla.bench.publish.Tables.SERVER;
-import static io.flotilla.bench.publish.Tables.loadName;
-import static io.flotilla.bench.publish.Tables.rate;
-import static io.flotilla.bench.publish.Tables.ratio;
+import static io.flotilla.bench.publish.Tables.RATE;
+import static java.util.stream.Collectors.joining;
 
-/** The README's figures. Each block comes from one result file, and names its build and host. */
-final class Headlines {
+import java.util.List;
+import java.util.function.Function;
+import java.util.function.ToDoubleFunction;
+import java.util.stream.Stream;
+
+/**
+ * The README's table, from three result files.
+ *
+ * @param all that of {@code bin/bench all}
+ */
+record Headlines(Run all, Run everyday, Run applications) {
   private static final String ONE_SHARD = "flotilla-1";
   private static final String THREE_SHARDS = "flotilla-3";
 
-  private Headlines() {}
+  Page page() {
+    return new Page("README.md", List.of(new Page.Block("headline", run -> table())));
+  }
 
-  static String everyday(Run run) {
-    Table table =
-        Table.ofNumbers(
-            "Everyday mean", "One shard: ratio to Redis", "Three shards: ratio to Redis");
-    Rows all = run.rows(EverydayTables.BENCHMARK);
-    Rows means = all.where("load", "Geometric mean");
-    for (String mode : means.values("local_reads")) {
-      for (String role : means.values("at")) {
-        Rows rows = means.where("local_reads", mode).where("at", role);
-        table.row(
-            EverydayTables.placement(role, mode),
-            Rows.format(rows.of(ONE_SHARD).number(EverydayTables.RATIO), 2),
-            Rows.format(rows.of(THREE_SHARDS).number(EverydayTables.RATIO), 2));
+  private String table() {
+    Table table = Table.ofText("Load", "Result");
+    Rows shards = all.rows("shards").where("shards", Tables.DEFAULT_SHARDS);
+    for (String load : shards.values("load")) {
+      String name = Tables.loadName(load);
+      if (name.equals("SET") || name.equals("GET")) {
+        table.row(name + ", 50 cluster clients", clusterResult(shards.where("load", load)));
       }
     }
-    return table.below(source(run, EverydayTables.BENCHMARK)) + errors(all);
+    Rows requests = everyday.rows(EverydayTables.BENCHMARK);
+    Rows means =
+        requests.where("load", "Geometric mean").where("at", "leader").where("local_reads", "off");
+    table.row(
+        "Mean of sixteen everyday requests, plain port",
+        plainResult(target -> means.of(target).number(EverydayTables.RATIO)));
+    Rows jobs = applications.rows("applications").where("load", "BullMQ");
+    table.row(
+        "BullMQ, plain port",
+        plainResult(target -> ratio(jobs.of(target), jobs.of(Tables.SERVER))));
+    table.row(
+        "Failover",
+        "Writes resume %s s after a leader is killed, and %s s after it stops responding"
+            .formatted(gapSeconds("failover"), gapSeconds("elections")));
+
+    long errors = requests.total("errors") + jobs.total("errors");
+    return table.below(
+            "Medians of `bin/bench all`, `everyday` and `applications`: Flotilla %s and %s on %s.\n"
+                .formatted(ofAll(Run::version), ofAll(Run::peer), ofAll(Run::host)))
+        + (errors == 0 ? "" : "\nErrors: " + errors + ".\n");
   }
 
-  static String applications(Run run) {
-    Table table =
-        Table.ofNumbers(
-            "Application",
-            "Redis, operations/s",
-            "One shard: ratio to Redis",
-            "Three shards: ratio to Redis");
-    Rows all = run.rows("applications");
-    for (String load : all.values("load")) {
-      Rows rows = all.where("load", load);
-      Rows redis = rows.of(SERVER);
-      table.row(
-          load,
-          redis.rounds(Tables.RATE).format(0),
-          ratio(rows.of(ONE_SHARD), redis),
-          ratio(rows.of(THREE_SHARDS), redis));
-    }
-    return table.below(source(run, "applications")) + errors(all);
-  }
-
-  static String clusterPort(Run run) {
-    Table table =
-        Table.ofNumbers(
-            "Load", "Thousands per second", "Ratio to Redis Cluster", "Ratio to one redis-server");
-    Rows all = run.rows("shards").where("shards", DEFAULT_SHARDS);
-    for (String load : all.values("load")) {
-      Rows rows = all.where("load", load);
-      Rows ours = rows.of(THREE_SHARDS);
-      table.row(
-          loadName(load), rate(ours), ratio(ours, rows.of(CLUSTER)), ratio(ours, rows.of(SERVER)));
-    }
-    return table.below(source(run, "all")) + acrossShards(run) + failover(run);
-  }
-
-  private static String acrossShards(Run run) {
-    Rows mset = run.rows("transactions").where("load", "MSET on two shards").where("clients", "50");
-    return "\n**Across shards,** an MSET on two shards reaches %s of the plain ports' SET rate.\n"
+  private static String clusterResult(Rows rows) {
+    Rows ours = rows.of(THREE_SHARDS);
+    return "%s times the rate of Redis Cluster (%s thousand per second)"
         .formatted(
-            mset.rounds(Tables.RATE).relativeTo(mset.rounds("reference_per_second")).format(2));
+            Rows.format(ratio(ours, rows.of(Tables.CLUSTER)), 2),
+            Rows.format(ours.rounds(RATE).inThousands().median(), 1));
   }
 
-  private static String failover(Run run) {
-    return "\n**Failover.** Writes resume %s s after a leader is killed, and %s s after it stops responding.\n"
+  private static String plainResult(ToDoubleFunction<String> ratioOfTarget) {
+    return "%s times the rate of Redis on one shard, and %s on three"
         .formatted(
-            run.rows("failover").column("gap_seconds").format(2),
-            run.rows("elections").column("gap_seconds").format(2));
+            Rows.format(ratioOfTarget.applyAsDouble(ONE_SHARD), 2),
+            Rows.format(ratioOfTarget.applyAsDouble(THREE_SHARDS), 2));
   }
 
-  private static String source(Run run, String command) {
-    return "`bin/bench %s`, with Flotilla %s and %s on %s:\n"
-        .formatted(command, run.version(), run.peer(), run.host());
+  private static double ratio(Rows ours, Rows peer) {
+    return ours.rounds(RATE).relativeTo(peer.rounds(RATE)).median();
   }
 
-  private static String errors(Rows rows) {
-    long count = rows.total("errors");
-    return count == 0 ? "" : "\nErrors: " + count + ".\n";
+  private String gapSeconds(String benchmark) {
+    return Rows.format(all.rows(benchmark).column("gap_seconds").median(), 2);
+  }
+
+  private String ofAll(Function<Run, String> property) {
+    return Stream.of(all, everyday, applications).map(property).distinct().collect(joining(" or "));
   }
 }

@@ -4,6 +4,7 @@ import io.flotilla.bench.server.BenchException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -56,7 +57,7 @@ public final class PublishCommand implements Callable<Integer> {
       String json = Files.readString(file);
       Run run = Run.parse(json);
       Map<String, String> files = render(run, root);
-      files.put(SEPARATE.containsKey(run.benchmark()) ? fileOf(run.benchmark()) : PUBLISHED, json);
+      files.put(fileOf(run.benchmark()), json);
       for (Map.Entry<String, String> each : files.entrySet()) {
         Path path = root.resolve(each.getKey()).toAbsolutePath();
         Files.createDirectories(path.resolveSibling(""));
@@ -67,15 +68,30 @@ public final class PublishCommand implements Callable<Integer> {
     }
   }
 
-  static String fileOf(String separateBenchmark) {
-    return "bench/" + separateBenchmark + ".json";
+  static String fileOf(String benchmark) {
+    return SEPARATE.containsKey(benchmark) ? "bench/" + benchmark + ".json" : PUBLISHED;
+  }
+
+  /** Returns the new run if it is one of this benchmark, and otherwise the published one. */
+  private static Run latest(String benchmark, Run run, Path root) throws IOException {
+    String file = fileOf(benchmark);
+    return file.equals(fileOf(run.benchmark()))
+        ? run
+        : Run.parse(Files.readString(root.resolve(file)));
   }
 
   /** Returns the text of each page and chart, by its path from the repository's root. */
   static Map<String, String> render(Run run, Path root) throws IOException {
     Map<String, String> files = new LinkedHashMap<>();
     List<Page> separate = SEPARATE.get(run.benchmark());
-    for (Page page : separate != null ? separate : Tables.PAGES) {
+    List<Page> pages = new ArrayList<>(separate != null ? separate : Tables.PAGES);
+    pages.add(
+        new Headlines(
+                latest("all", run, root),
+                latest("everyday", run, root),
+                latest("applications", run, root))
+            .page());
+    for (Page page : pages) {
       files.put(page.path(), page.render(Files.readString(root.resolve(page.path())), run));
     }
     if (separate != null) {

@@ -14,9 +14,9 @@ final class RestoreTable {
     Rows all = run.rows("restore");
     Table table =
         Table.ofNumbers(
-            "Command", "Seconds", "MB/s", "Ratio to the other build", "Snapshot afterward, s");
-    addRow(table, "`restore FILE`", "restore", all.of("flotilla-3"));
-    addRow(table, "`restore --from`", "restore_from", all.of("flotilla-3"));
+            "Command", "Seconds", "MB/s", "Ratio to redis-server's rate", "Snapshot afterward, s");
+    addRow(table, "`restore FILE`", "restore", all);
+    addRow(table, "`restore --from`", "restore_from", all);
     return table.below(
         "`bin/bench restore` on %s, with `--against`: Flotilla %s on %s.\n"
                 .formatted(run.date(), run.version(), run.host())
@@ -28,12 +28,13 @@ final class RestoreTable {
                     PublishCommand.fileOf("restore")));
   }
 
-  private static void addRow(Table table, String command, String name, Rows rows) {
+  private static void addRow(Table table, String command, String name, Rows all) {
+    Rows rows = all.of("flotilla-3");
     table.row(
         command,
         figure(rows, name + "_seconds"),
         figure(rows, name + "_megabytes_per_second"),
-        figure(rows, name + "_speedup"),
+        Rows.format(all.number("load_seconds") / rows.number(name + "_seconds"), 2),
         figure(rows, name + "_final_snapshot_seconds"));
   }
 

@@ -7,7 +7,6 @@ import java.util.List;
 final class Tables {
   static final List<Page> PAGES =
       List.of(
-          new Page("README.md", List.of(new Block("headline", Headlines::clusterPort))),
           new Page(
               "docs/performance.md",
               List.of(
@@ -23,7 +22,6 @@ final class Tables {
   /** Generated from the result of {@code bin/bench applications}, which is published separately. */
   static final List<Page> APPLICATIONS =
       List.of(
-          new Page("README.md", List.of(new Block("applications", Headlines::applications))),
           new Page(
               "docs/performance.md", List.of(new Block("applications", Tables::applications))));
 
@@ -178,7 +176,8 @@ final class Tables {
     Table table =
         Table.ofNumbers("Request", "Clients", "Requests per second", "p50, ms", "Ratio of rates");
     Rows all = run.rows("transactions");
-    for (String load : all.values("load")) {
+    // SET and GET appear only with the rates that the ratios use.
+    for (String load : all.matching("load", "(?![SG]ET$).*").values("load")) {
       for (String clients : all.where("load", load).values("clients")) {
         Rows row = all.where("load", load).where("clients", clients);
         Measurement rate = row.rounds(RATE);
@@ -188,9 +187,11 @@ final class Tables {
             rate.format(0),
             row.rounds("p50_millis").format(1),
             row.has("compared_with")
-                ? rate.relativeTo(row.rounds("reference_per_second")).format(2)
-                    + " of "
-                    + row.values("compared_with").getFirst()
+                ? "%s of %s at %s/s"
+                    .formatted(
+                        rate.relativeTo(row.rounds("reference_per_second")).format(2),
+                        row.values("compared_with").getFirst(),
+                        Rows.format(row.rounds("reference_per_second").median(), 0))
                 : NOT_MEASURED);
       }
     }

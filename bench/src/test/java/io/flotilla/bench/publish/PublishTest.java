@@ -43,7 +43,8 @@ final class PublishTest {
 
     String cells = "| 20.0 (10.0–30.0) | 3.00 (0.50–4.00) | 0.40 (0.25–0.50) |";
     assertThat(root.resolve(PublishCommand.PUBLISHED)).hasContent(json.toString());
-    assertThat(Files.readString(root.resolve("README.md"))).contains("| SET " + cells);
+    assertThat(Files.readString(root.resolve("README.md")))
+        .contains("| 3.00 times the rate of Redis Cluster (20.0 thousand per second) |");
     assertThat(Files.readString(root.resolve(PAGE)))
         .contains("| SET | 3 " + cells)
         .doesNotContain("|  |", "{");
@@ -74,8 +75,7 @@ final class PublishTest {
     rows.addObject().put("target", "other").put("restore_seconds", 99);
     int value = 0;
     for (String command : List.of("restore_", "restore_from_")) {
-      for (String figure :
-          List.of("seconds", "megabytes_per_second", "speedup", "final_snapshot_seconds")) {
+      for (String figure : List.of("seconds", "megabytes_per_second", "final_snapshot_seconds")) {
         rows.addObject().put("target", "flotilla-3").put(command + figure, ++value);
       }
     }
@@ -83,8 +83,8 @@ final class PublishTest {
     assertThat(PublishCommand.render(new Run(report), ROOT).get(PAGE))
         .contains(
             "loads it in 12.0 s",
-            "| `restore FILE` | 1.0 | 2.0 | 3.0 | 4.0 |",
-            "| `restore --from` | 5.0 | 6.0 | 7.0 | 8.0 |");
+            "| `restore FILE` | 1.0 | 2.0 | 12.00 | 3.0 |",
+            "| `restore --from` | 4.0 | 5.0 | 3.00 | 6.0 |");
   }
 
   @Test
@@ -141,11 +141,8 @@ final class PublishTest {
             "| Geometric mean | n/a | **3.00** | **4.00** |",
             "| SET; Redis with WAITAOF | 1.0 (0.5–1.5) | 6.00 (0.00–9.00) | 8.00 (0.00–9.00) |");
     assertThat(Files.readString(root.resolve("README.md")))
-        .containsSubsequence(
-            "| At a leader | 1.00 | 3.00 |",
-            "| At a leader, local reads `replicas` | 2.00 | 4.00 |",
-            "Errors: 4.");
-    assertThat(root.resolve("bench/everyday.json")).exists();
+        .contains("| 1.00 times the rate of Redis on one shard, and 3.00 on three |", "Errors: 4.");
+    assertThat(root.resolve("bench/everyday.json")).hasContent(json.toString());
   }
 
   @Test
@@ -167,9 +164,9 @@ final class PublishTest {
         .contains(
             "| 3 | 200 (200–200) | 0.25 (0.25–0.25) | 0.50 (0.50–0.50) | 2.00 (1.00–3.00) | 7 |");
     assertThat(Files.readString(root.resolve("README.md")))
-        .contains("| BullMQ | 800 (800–800) | 0.50 (0.50–0.50) | 0.25 (0.25–0.25) |");
-    assertThat(root.resolve("bench/applications.json")).exists();
-    assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
+        .contains("| 0.50 times the rate of Redis on one shard, and 0.25 on three |");
+    assertThat(root.resolve("bench/applications.json")).hasContent(json.toString());
+    assertUnchanged(root, PublishCommand.PUBLISHED);
   }
 
   @Test
@@ -178,9 +175,7 @@ final class PublishTest {
     json.at("/benchmarks/elections/rows").forEach(row -> ((ObjectNode) row).put("gap_seconds", 7));
 
     assertThat(PublishCommand.render(new Run(json), ROOT).get("README.md"))
-        .contains(
-            "2.00 (2.00–2.00) s after a leader is killed",
-            "7.00 (7.00–7.00) s after it stops responding");
+        .contains("2.00 s after a leader is killed", "7.00 s after it stops responding");
   }
 
   @Test
@@ -225,8 +220,12 @@ final class PublishTest {
 
     assertThatThrownBy(() -> publish(root))
         .hasMessage("benchmark idle is missing; run it with: bin/bench all --file FILE idle");
-    assertThat(root.resolve(PublishCommand.PUBLISHED)).doesNotExist();
-    assertThat(root.resolve("README.md")).hasSameTextualContentAs(ROOT.resolve("README.md"));
+    assertUnchanged(root, PublishCommand.PUBLISHED);
+    assertUnchanged(root, "README.md");
+  }
+
+  private static void assertUnchanged(Path root, String file) {
+    assertThat(root.resolve(file)).hasSameBinaryContentAs(ROOT.resolve(file));
   }
 
   @Test
@@ -289,8 +288,15 @@ final class PublishTest {
   /** Publishes the run into a copy of the pages. */
   private void publish(Path root) throws IOException {
     Files.createDirectories(root.resolve("docs"));
-    for (Page page : Tables.PAGES) {
-      Files.copy(ROOT.resolve(page.path()), root.resolve(page.path()));
+    Files.createDirectories(root.resolve("bench"));
+    for (String file :
+        List.of(
+            "README.md",
+            PAGE,
+            PublishCommand.PUBLISHED,
+            "bench/everyday.json",
+            "bench/applications.json")) {
+      Files.copy(ROOT.resolve(file), root.resolve(file));
     }
     PublishCommand.publish(Files.writeString(root.resolve("run.json"), json.toString()), root);
   }

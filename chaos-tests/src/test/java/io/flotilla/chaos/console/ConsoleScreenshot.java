@@ -12,7 +12,7 @@ import java.util.concurrent.Future;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
 
-/** Takes the README's screenshot: a cluster under load that has lost a node and is moving slots. */
+/** Takes the manual's screenshot: a cluster under load that has lost a node and is moving slots. */
 @Command(name = "screenshot", description = "Regenerate docs/console.png.")
 final class ConsoleScreenshot implements Callable<Integer> {
   private static final Path FILE = Path.of("docs/console.png");
