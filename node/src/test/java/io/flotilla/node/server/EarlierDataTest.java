@@ -43,6 +43,7 @@ import org.junit.jupiter.api.io.TempDir;
  * them, both before and after the snapshot. The script record-level-3.py kills a node with two
  * shards and three databases, whose last writes are only in its journal. The script
  * record-level-4.py logs transactions across shards with TTLs, and scripts with undeclared keys.
+ * The script record-level-5.py adds search indexes with their files, and long strings.
  */
 @Tag("cluster")
 class EarlierDataTest {
@@ -200,6 +201,19 @@ class EarlierDataTest {
       nodes.startAll();
       assertRecordedDigests(nodes, 4);
       assertPlainRepliesBeforeAndAfterUpgrade(nodes, 4);
+    }
+  }
+
+  @Test
+  void level5IndexesAndLongStringsReplayToRecordedDigestsAndSurviveUpgrade() throws Exception {
+    unpack("data-of-level-5.zip", directory.resolve("n1"));
+    assertThat(filesContaining("Lucene")).as("the files of the indexes").isNotEmpty();
+
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      assertRecordedDigests(nodes, 5);
+      assertPlainRepliesBeforeAndAfterUpgrade(nodes, 5);
     }
   }
 

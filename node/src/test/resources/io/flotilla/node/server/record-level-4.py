@@ -3,23 +3,12 @@
 
 Usage: record-level-4.py FLOTILLA PORT, where FLOTILLA is bin/flotilla of a release whose newest feature level is 4.
 """
-import json
-import pathlib
-import subprocess
 import sys
-import tempfile
 import time
-import zipfile
 
 sys.dont_write_bytecode = True
-from recorded_log import check_id
-from recording_client import Client
+from recorded_shards import TAGS, record
 
-FLOTILLA, PORT = sys.argv[1], int(sys.argv[2])
-PLAIN_PORT = PORT + 500
-HERE = pathlib.Path(__file__).parent
-TAGS = ["{b}", "{c}", "{a}"]  # in the order of their shards
-STAGES = ["snapshot", "log"]
 CENTURY_MILLIS = 3_000_000_000_000
 QUESTIONS = ["GET %text", "PEXPIRETIME %text", "GET %brief", "XRANGE %stream - +", "HPEXPIRETIME %hash FIELDS 1 field",
              "GET %time", "PEXPIRETIME %time", "GET %call", "GET %pcall"]
@@ -28,11 +17,7 @@ STORE_TIME = f"""for _, key in ipairs(ARGV) do
 end"""
 
 
-def flotilla(*words):
-    return subprocess.run([FLOTILLA, *words, "--dir", cluster], check=True, stdout=subprocess.PIPE).stdout
-
-
-def write(stage):
+def write(client, stage):
     prefixes = [f"{tag}{stage}-" for tag in TAGS]
     b, c, a = prefixes
     client.call(f"MSETEX 3 {a}text 1 {b}text 2 {c}text 3 PX {CENTURY_MILLIS}")
@@ -57,33 +42,4 @@ def write(stage):
             print(f"redis.{call}: {error}")
 
 
-def record():
-    write("snapshot")
-    flotilla("snapshot")
-    write("log")
-    for tag in TAGS:
-        client.call(f"SET {tag}marker 1")
-    questions = ["DBSIZE"] + [q.replace("%", f"{tag}{stage}-") for stage in STAGES for tag in TAGS for q in QUESTIONS]
-    (HERE / "answers-of-level-4.txt").write_text("".join(f"{q}\n  {client.call(q)}\n" for q in questions))
-    shards = json.loads(flotilla("verify", "-o", "json"))["shards"]
-    time.sleep(7)  # A checkpoint follows five seconds after a write.
-
-    data = next(pathlib.Path(cluster).rglob("node.identity")).parent
-    digests = []
-    for tag, shard in zip(TAGS, shards):
-        log = next(path for path in data.rglob("log_inprogress_0") if f"{tag}marker".encode() in path.read_bytes())
-        digests.append(f"{log.parents[1].name} {check_id(log, int(shard['index']))} {shard['replicas'][0]['digest']}\n")
-    (HERE / "digest-of-level-4.txt").write_text("".join(digests))
-    with zipfile.ZipFile(HERE / "data-of-level-4.zip", "w", zipfile.ZIP_DEFLATED) as archive:
-        for path in sorted(data.rglob("*")):
-            if path.name != "in_use.lock":  # It holds the host's name.
-                archive.write(path, path.relative_to(data))
-
-
-with tempfile.TemporaryDirectory() as cluster:
-    try:
-        flotilla("up", "--nodes", "1", "--shards", "3", "--plain", "--port", str(PORT))
-        client = Client(PLAIN_PORT)
-        record()
-    finally:
-        flotilla("down")
+record(4, write, QUESTIONS)
