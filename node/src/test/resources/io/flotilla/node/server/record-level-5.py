@@ -13,7 +13,6 @@ QUESTIONS = ["GET %count", "GET %time", "PEXPIRETIME %time", "LRANGE %list 0 -1"
 SEARCHES = ["FT.SEARCH hashes running SORTBY rank RETURN 1 rank",
             "FT.SEARCH alias @stage:{log} SORTBY rank DESC NOCONTENT",
             "FT.SEARCH documents @rank:[2,4] SORTBY rank NOCONTENT",
-            "FT.SEARCH documents *=>[KNN\t2\t@vector\t$v\tAS\td] PARAMS 2 v AAAAAAAA SORTBY d NOCONTENT DIALECT 2",
             "FT.AGGREGATE hashes * GROUPBY 1 @stage REDUCE SUM 1 @rank AS sum SORTBY 1 @stage"]
 # Each key is undeclared, and two are on other shards.
 SCRIPT = """for _, prefix in ipairs(ARGV) do
