@@ -233,8 +233,7 @@ final class FunctionCommands {
     if (payload.length > MAX_PAYLOAD_BYTES) {
       throw new CommandException("ERR the payload is longer than " + MAX_PAYLOAD_BYTES + " bytes");
     }
-    if (!DumpPayload.hasValidFooter(
-        payload, FeatureLevel.libraryFormats(libraries.featureLevel()))) {
+    if (!FeatureLevel.acceptsLibraryFooter(libraries.featureLevel(), payload)) {
       throw new CommandException("ERR DUMP payload version or checksum are wrong");
     }
     try {

@@ -94,6 +94,17 @@ final class FunctionCommandsTest {
   }
 
   @Test
+  void restoreAcceptsAZeroChecksum() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      client
+          .expect("FUNCTION LOAD " + library("lib", "f", "return 1"), "\"lib\"")
+          .expect("FUNCTION RESTORE \12\0" + "\0".repeat(Long.BYTES) + " FLUSH", "OK")
+          .expect("FUNCTION LIST", "[]");
+    }
+  }
+
+  @Test
   void rejectedCommandChangesNothing() {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {

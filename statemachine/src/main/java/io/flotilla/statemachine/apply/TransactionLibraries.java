@@ -88,7 +88,7 @@ final class TransactionLibraries {
     meter.scratch(MAX_EXPANSION * payload.length);
     meter.work(MAX_EXPANSION * payload.length / Meter.BYTES_PER_STEP);
     if (!(append || flush || change.is(3, "REPLACE"))
-        || !DumpPayload.hasValidFooter(payload, FeatureLevel.libraryFormats(featureLevel))) {
+        || !FeatureLevel.acceptsLibraryFooter(featureLevel, payload)) {
       return null;
     }
     try {

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.datatypes.StringValue;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.PayloadFormats;
 
 /**
@@ -263,6 +264,14 @@ public final class FeatureLevel {
   /** From this level on, every node keeps change records on request, so PSYNC is available. */
   public static final int REDIS_REPLICAS = 6;
 
+  /** From this level on, RESTORE and FUNCTION RESTORE accept a payload whose checksum is 0. */
+  public static final int OPTIONAL_CHECKSUMS = 6;
+
+  /**
+   * From this level on, LOCK and DECIDE are charged for the locks and effects that they examine.
+   */
+  public static final int METERED_STEPS = 6;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 6;
 
@@ -284,8 +293,12 @@ public final class FeatureLevel {
     return level >= REDIS_8 ? PayloadFormats.UP_TO_REDIS_8_8 : PayloadFormats.UP_TO_REDIS_7_4;
   }
 
-  /** The payloads that FUNCTION RESTORE accepts at this level. */
-  public static PayloadFormats libraryFormats(int level) {
-    return payloadFormats(Math.max(level, REDIS_8));
+  /** Whether FUNCTION RESTORE accepts a payload's version and checksum at this level. */
+  public static boolean acceptsLibraryFooter(int level, byte[] payload) {
+    return DumpPayload.hasValidFooter(
+        payload,
+        payload.length,
+        payloadFormats(Math.max(level, REDIS_8)),
+        level >= OPTIONAL_CHECKSUMS);
   }
 }

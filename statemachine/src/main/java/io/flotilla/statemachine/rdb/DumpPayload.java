@@ -171,11 +171,16 @@ public final class DumpPayload {
 
   /** Whether a payload has a version of these formats and a valid checksum. */
   public static boolean hasValidFooter(byte[] payload, PayloadFormats formats) {
-    return hasValidFooter(payload, payload.length, formats);
+    return hasValidFooter(payload, payload.length, formats, /* checksumOptional= */ false);
   }
 
-  /** The same for a payload in the first bytes of an array. */
-  public static boolean hasValidFooter(byte[] payload, int length, PayloadFormats formats) {
+  /**
+   * The same for a payload in the first bytes of an array.
+   *
+   * @param checksumOptional whether 0 means that the payload has no checksum, as in Redis 8.8
+   */
+  public static boolean hasValidFooter(
+      byte[] payload, int length, PayloadFormats formats, boolean checksumOptional) {
     if (length < FOOTER_BYTES) {
       return false;
     }
@@ -184,7 +189,8 @@ public final class DumpPayload {
       crc = (crc << Byte.SIZE) | (payload[length - i] & 0xff);
     }
     return formats.hasVersion(version(payload, length))
-        && crc == Crc64.update(0, payload, 0, length - Long.BYTES);
+        && ((checksumOptional && crc == 0)
+            || crc == Crc64.update(0, payload, 0, length - Long.BYTES));
   }
 
   private static int version(byte[] payload, int length) {

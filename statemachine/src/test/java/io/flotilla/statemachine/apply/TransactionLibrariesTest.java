@@ -56,6 +56,17 @@ final class TransactionLibrariesTest {
   }
 
   @Test
+  void payloadNeedsNoChecksumFromLevel6() {
+    String payload = dump("l");
+    String unchecked =
+        payload.substring(0, payload.length() - Long.BYTES) + "\0".repeat(Long.BYTES);
+    shard.apply(new LogEntry.Raise(0, FeatureLevel.OPTIONAL_CHECKSUMS - 1));
+    assertThat(callAfter(1, "RESTORE", unchecked, "FLUSH")).isEqualTo("1");
+    shard.raised();
+    assertThat(callAfter(1, "RESTORE", unchecked, "FLUSH")).isEqualTo("2");
+  }
+
+  @Test
   void callIsChargedForTheChanges() {
     assertThat(callAfter(300, "LOAD", "REPLACE", library("l", 2))).contains("command-max-steps");
   }

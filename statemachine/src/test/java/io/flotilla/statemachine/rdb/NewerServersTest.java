@@ -90,6 +90,16 @@ class NewerServersTest {
     }
   }
 
+  /** Redis 8.8 accepts such a payload, and Redis 7.2 rejects it. */
+  @Test
+  void restoreAcceptsAZeroChecksumFromLevel6() {
+    String unchecked = "\0\1v\12\0" + "\0".repeat(Long.BYTES);
+    assertThat(restore(5, Ascii.bytes(unchecked))).isEqualTo(WRONG_VERSION);
+    assertThat(restore(6, Ascii.bytes(unchecked))).isEqualTo(Reply.OK);
+    assertThat(restore(6, Ascii.bytes(unchecked.replace("\1v", "\2v")))).isEqualTo(BAD_FORMAT);
+    assertThat(restore(6, Ascii.bytes(unchecked + "\1"))).isEqualTo(WRONG_VERSION);
+  }
+
   @Test
   void restoreReadsNewerEncodingsFromLevel5() {
     for (String fields : List.of("\0" + listpack("a", "b"), "\1\2\1a\1b")) {
@@ -204,8 +214,12 @@ class NewerServersTest {
   }
 
   private static Reply restore(int level, String value, int version) {
+    return restore(level, RawPayloads.of(value, version));
+  }
+
+  private static Reply restore(int level, byte[] payload) {
     byte[][] argv = BudgetedShard.argv("RESTORE key 0 payload");
-    argv[3] = RawPayloads.of(value, version);
+    argv[3] = payload;
     return BudgetedShard.atLevel(level).run(EntryBudget.UNLIMITED, argv);
   }
 

@@ -131,7 +131,9 @@ final class DumpRestoreCommands {
       throw new CommandException(meter.tooMuchWork());
     }
     meter.store(staged.length()); // for the fields that are copied out while it is decoded
-    Value value = value(context, key, staged.array(), staged.length());
+    // Only the checksum shows that no part is missing.
+    Value value =
+        value(context, key, staged.array(), staged.length(), /* checksumOptional= */ false);
     context.put(key, value, context.expiresAtMillis(key), NotificationClass.GENERIC, "restore");
     return Reply.OK;
   }
@@ -227,14 +229,16 @@ final class DumpRestoreCommands {
   }
 
   private static Value value(WriteContext context, byte[] key, byte[] payload) {
-    return value(context, key, payload, payload.length);
+    boolean checksumOptional = context.featureLevel() >= FeatureLevel.OPTIONAL_CHECKSUMS;
+    return value(context, key, payload, payload.length, checksumOptional);
   }
 
-  private static Value value(WriteContext context, byte[] key, byte[] payload, int length) {
+  private static Value value(
+      WriteContext context, byte[] key, byte[] payload, int length, boolean checksumOptional) {
     boolean isRedis8 = context.featureLevel() >= FeatureLevel.REDIS_8;
     PayloadFormats formats = FeatureLevel.payloadFormats(context.featureLevel());
     context.meter().worked(length / CHECKED_BYTES_PER_STEP);
-    if (!DumpPayload.hasValidFooter(payload, length, formats)) {
+    if (!DumpPayload.hasValidFooter(payload, length, formats, checksumOptional)) {
       throw new CommandException(BAD_VERSION_OR_CHECKSUM);
     }
     RestoreReservation reservation =

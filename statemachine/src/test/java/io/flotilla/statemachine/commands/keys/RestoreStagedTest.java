@@ -42,6 +42,12 @@ final class RestoreStagedTest {
   }
 
   @Test
+  void zeroChecksumIsRejected() {
+    call("SET", "k", "\0\1v\12\0" + "\0".repeat(Long.BYTES));
+    assertThat(text(call("RESTORE", "k", "0", "", "STAGED"))).contains("checksum are wrong");
+  }
+
+  @Test
   void checksumIsReservedBeforeItIsComputed() {
     machine.settings(Map.of("command-max-steps", "1000000"));
     machine.reset();
