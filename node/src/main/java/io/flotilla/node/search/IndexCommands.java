@@ -259,19 +259,18 @@ final class IndexCommands {
         steps);
   }
 
+  /** Needs the metadata group even if this node knows no index, because its copy may lag. */
   private void dropAll(Session session, NodeCommand.ReplyCallback callback) {
-    if (cluster.metadata().getSearchIndexesCount() == 0) {
-      callback.complete(Reply.OK);
-    } else {
-      new ClusterWideCommand(Target.NODE, argv -> dropAll())
-          .start(session, new byte[][] {Ascii.bytes("FLUSHALL")}, callback);
-    }
+    new ClusterWideCommand(Target.NODE, argv -> dropAll())
+        .start(session, new byte[][] {Ascii.bytes("FLUSHALL")}, callback);
   }
 
   private Reply dropAll() {
     try {
       List<SearchIndex> flushed = indexes.read().all(); // A retry must spare newer indexes.
-      change(set -> flushed.forEach(index -> set.remove(index.getId())));
+      if (!flushed.isEmpty()) {
+        change(set -> flushed.forEach(index -> set.remove(index.getId())));
+      }
       return Reply.OK;
     } catch (CommandException e) {
       return Reply.error(

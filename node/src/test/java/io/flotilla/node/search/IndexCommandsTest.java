@@ -7,11 +7,11 @@ import io.flotilla.node.metadata.MetadataUnavailableException;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.metadata.MetadataEntry;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.statemachine.command.FeatureLevel;
-import io.flotilla.statemachine.metadata.ApplyResult;
 import java.util.List;
-import java.util.function.Function;
+import java.util.function.UnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -258,17 +258,30 @@ final class IndexCommandsTest {
     client.expect("FLUSHALL", "OK").expect("FT._LIST", "[\"b\"]");
   }
 
+  @ParameterizedTest
+  @ValueSource(strings = {"FLUSHALL", "FLUSHDB", "MULTI,FLUSHALL,EXEC"})
+  void flushDropsAnIndexThatTheNodeDoesNotKnowYet(String lines) {
+    create("a");
+    node.cluster.seen = MetadataState.Builder::clearSearchIndexes;
+    node.cluster.proposer =
+        entry -> {
+          node.cluster.seen = UnaryOperator.identity();
+          return node.cluster.commit(entry);
+        };
+
+    for (String line : lines.split(",", -1)) {
+      assertThat(client.call(line)).isIn("OK", "QUEUED", "[OK]");
+    }
+
+    client.expect("FT._LIST", "[]");
+  }
+
   @Test
-  void flushNeedsTheMetadataGroupOnlyIfThereAreIndexes() {
-    Function<MetadataEntry, ApplyResult> unavailable =
+  void flushWithoutTheMetadataGroupReportsThatIndexesMayRemain() {
+    node.cluster.proposer =
         entry -> {
           throw new MetadataUnavailableException(false, "no leader");
         };
-    node.cluster.proposer = unavailable;
-    client.expect("FLUSHALL", "OK");
-    node.cluster.proposer = node.cluster::commit;
-    create("a");
-    node.cluster.proposer = unavailable;
 
     assertThat(client.call("FLUSHALL")).contains("TIMEOUT partially applied");
   }
