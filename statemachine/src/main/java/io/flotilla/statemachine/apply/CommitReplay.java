@@ -10,7 +10,6 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.transactions.Effects;
-import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.TransactionId;
 import java.util.BitSet;
 import java.util.SortedMap;
@@ -71,7 +70,7 @@ public final class CommitReplay {
     replay.state.restore(relevant.build().toByteArray());
     for (OpenTransactions.Holder holder : replay.state.transactions.holders()) {
       if (holder.databases != 0) {
-        replay.effectsOf(holder).forEach(replay::addFlush);
+        replay.effectsOf(holder).forEachName(replay::addFlush);
       }
     }
     return replay;
@@ -81,11 +80,11 @@ public final class CommitReplay {
     return committed.getOrDefault(holder.id, Effects.NONE);
   }
 
-  private void addFlush(Operation.Call call) {
-    if (Ascii.equalsIgnoreCase(call.argv()[0], "FLUSHALL")) {
+  private void addFlush(byte[] command, int database) {
+    if (Ascii.equalsIgnoreCase(command, "FLUSHALL")) {
       flushed.set(0, Databases.COUNT);
-    } else if (Ascii.equalsIgnoreCase(call.argv()[0], "FLUSHDB")) {
-      flushed.set(call.database());
+    } else if (Ascii.equalsIgnoreCase(command, "FLUSHDB")) {
+      flushed.set(database);
     }
   }
 

@@ -112,12 +112,12 @@ public final class LockFootprint {
    */
   boolean meetsWithoutName(OpenTransactions.Holder holder) {
     return (holder.databases & usedDatabases) != 0
-        || holder.keys.stream().anyMatch(this::coversWithoutName);
+        || holder.hasLocksIn(wholeDatabases)
+        || (!wholeSlots.isEmpty() && holder.keys.stream().anyMatch(this::isInWholeSlot));
   }
 
-  private boolean coversWithoutName(DatabaseKey key) {
-    return (wholeDatabases >> key.database() & 1) != 0
-        || (key.database() == Databases.FIRST && wholeSlots.contains(key.owningSlot()));
+  private boolean isInWholeSlot(DatabaseKey key) {
+    return key.database() == Databases.FIRST && wholeSlots.contains(key.owningSlot());
   }
 
   /** Whether one of its keys is locked. */

@@ -41,6 +41,9 @@ final class OpenTransactions {
     /** One bit for each database that it has locked whole. */
     int databases;
 
+    /** One bit for each database that has one of its {@link #keys}. */
+    private int databasesOfKeys;
+
     long bytes = OVERHEAD_BYTES;
 
     /** The limits of the entry with its last LOCK; null after a restore. Not replicated. */
@@ -59,9 +62,9 @@ final class OpenTransactions {
       return databases == TransactionStep.Lock.ALL_DATABASES;
     }
 
-    private boolean hasLocksIn(int someDatabases) {
-      return (databases & someDatabases) != 0
-          || keys.stream().anyMatch(key -> (someDatabases >> key.database() & 1) != 0);
+    /** Whether it has locked one of these databases or a key in one. Takes constant time. */
+    boolean hasLocksIn(int someDatabases) {
+      return ((databases | databasesOfKeys) & someDatabases) != 0;
     }
   }
 
@@ -203,6 +206,7 @@ final class OpenTransactions {
     for (DatabaseKey key : keys) {
       if (byKey.put(key, holder) == null) {
         holder.keys.add(key);
+        holder.databasesOfKeys |= 1 << key.database();
         countInSlot(key, 1);
         holder.bytes += OVERHEAD_BYTES + key.key().length;
         bytes += OVERHEAD_BYTES + key.key().length;

@@ -20,7 +20,6 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.Effects;
 import io.flotilla.statemachine.transactions.KeyTimes;
 import io.flotilla.statemachine.transactions.OpenTransaction;
-import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.StepResult.Refusal;
@@ -169,6 +168,7 @@ public final class TransactionParticipant {
     if (!serves(lock.keys()) || (lock.databases() != 0 && !state.moving.inCutOver().isEmpty())) {
       return Refusal.NOT_SERVED.toReply();
     }
+    charge(lock.databases() != 0 ? state.transactions.holders().size() : 0);
     if (state.transactions.conflict(lock) != null) {
       return lock.waits() && !executor.locks().mustYield(lock)
           ? Reply.DEFERRED
@@ -270,7 +270,9 @@ public final class TransactionParticipant {
           id, new CommitRecord(state.replicatedTimeMillis, decide.others()));
     }
     if (recordsSteps()) {
-      decide.others().values().forEach(effects -> effects.forEach(this::recordFlush));
+      for (Effects effects : decide.others().values()) {
+        charge(effects.forEachName(this::recordFlush));
+      }
     }
     List<ShardId> others = new ArrayList<>(decide.others().keySet());
     others.removeIf(other -> decide.others().getOrDefault(other, Effects.NONE).isEmpty());
@@ -294,8 +296,15 @@ public final class TransactionParticipant {
   }
 
   /** A recovery undoes another shard's flush only if it also stops before the decision. */
-  private void recordFlush(Operation.Call call) {
-    state.archive.written(call.argv()[0], call.database(), state.index, state.replicatedTimeMillis);
+  private void recordFlush(byte[] command, int database) {
+    state.archive.written(command, database, state.index, state.replicatedTimeMillis);
+  }
+
+  /** Charges the examination of this many holders or arguments, each in constant time. */
+  private void charge(long examined) {
+    if (state.featureLevel >= FeatureLevel.METERED_STEPS) {
+      executor.meter().worked(examined);
+    }
   }
 
   private Reply finish(TransactionId id, Effects effects) {

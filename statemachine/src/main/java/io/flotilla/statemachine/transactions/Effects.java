@@ -6,6 +6,7 @@ import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.ObjIntConsumer;
 
 /**
  * The writes that a transaction makes on one shard, in encoded form. Only that shard runs them.
@@ -77,6 +78,35 @@ public record Effects(byte[] bytes) {
     readTime(source);
     while (source.remaining() > 0) {
       action.accept(read(source));
+    }
+  }
+
+  /**
+   * Passes the command name and the database of each call, and skips everything else.
+   *
+   * @return the number of arguments and event fields, to which its work is proportional
+   */
+  public long forEachName(ObjIntConsumer<byte[]> action) {
+    ByteSource source = new ByteSource(bytes);
+    readTime(source);
+    long blocks = 0;
+    while (source.remaining() > 0) {
+      int flags = source.u8();
+      int database = StepCodec.database(source);
+      source.u64(); // the random seed
+      int arguments = source.count(1);
+      action.accept(source.block(), database);
+      skipBlocks(source, arguments - 1);
+      int eventFields = (flags & HAS_EVENTS) == 0 ? 0 : 2 * source.count(2);
+      skipBlocks(source, eventFields);
+      blocks += arguments + eventFields;
+    }
+    return blocks;
+  }
+
+  private static void skipBlocks(ByteSource source, int count) {
+    for (int i = 0; i < count; i++) {
+      source.skip(source.count(1));
     }
   }
 

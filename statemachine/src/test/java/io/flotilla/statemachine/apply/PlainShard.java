@@ -44,7 +44,7 @@ final class PlainShard {
   EntryBudget budget = EntryBudget.UNLIMITED;
   long maxReplyBytes;
   Permissions caller = Permissions.ALL;
-  private final long sender;
+  final long sender;
   private long index;
   private long number;
 

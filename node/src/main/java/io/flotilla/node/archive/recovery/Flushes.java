@@ -127,7 +127,8 @@ record Flushes(List<ClusterFlush> all, List<String> damagedSegments) {
 
   private static boolean hasFlush(Effects effects) {
     boolean[] found = {false};
-    effects.forEach(call -> found[0] |= Ascii.text(call.argv()[0]).matches("(?i)flush(all|db)"));
+    effects.forEachName(
+        (name, database) -> found[0] |= Ascii.text(name).matches("(?i)flush(all|db)"));
     return found[0];
   }
 
