@@ -122,6 +122,7 @@ final class FrameLink implements Link {
   private volatile boolean holdsLoggedResult;
   private volatile boolean isSocketBehind;
   private volatile boolean open = true;
+  private boolean closing;
 
   /**
    * Creates the link.
@@ -488,8 +489,12 @@ final class FrameLink implements Link {
             });
   }
 
+  /** Acts once, because further sends can fail before {@link #closed} is called. */
   private void close(String cause) {
-    log.warn("closing a forwarding link: peer={} cause={}", connection, cause);
-    connection.close();
+    if (!closing) {
+      closing = true;
+      log.warn("closing a forwarding link: peer={} cause={}", connection, cause);
+      connection.close();
+    }
   }
 }

@@ -22,6 +22,7 @@ final class InboundPeer extends FrameChannel {
 
   private @Nullable Challenged challenged;
   private boolean authenticated;
+  private boolean errorLogged;
   private @Nullable NodeId peer;
   private volatile @Nullable InboundLink link;
   private final @Nullable SocketAddress remoteAddress;
@@ -148,9 +149,13 @@ final class InboundPeer extends FrameChannel {
     }
   }
 
+  /** Logs only the first error, because every queued or later write fails too. */
   @Override
   void onError(String reason) {
-    log.info("closing a connection from a peer: peer={} cause={}", this, reason);
+    if (!errorLogged) {
+      errorLogged = true;
+      log.info("closing a connection from a peer: peer={} cause={}", this, reason);
+    }
   }
 
   @Override

@@ -61,7 +61,7 @@ final class FrameLinkTest {
 
   private final RunMemory memory =
       new RunMemory(requests, pool, () -> Long.MAX_VALUE, loop, Duration.ofSeconds(5));
-  private boolean closed;
+  private int closes;
   private final FrameLink sending = newLink(true, senderPool);
   private final FrameLink receiving = newLink(false, pool);
 
@@ -344,7 +344,7 @@ final class FrameLinkTest {
     assertThat(sending.hasBacklog()).isTrue();
     deliver();
 
-    assertThat(closed).isFalse();
+    assertThat(closes).isZero();
     assertThat(received.size()).isEqualTo(200);
   }
 
@@ -354,11 +354,11 @@ final class FrameLinkTest {
         new ClientTrackingListener.KeyUse(ClientTrackingListener.Use.WRITTEN, new byte[400 << 10]);
     Message message = new Message.KeysAccessed(GROUP, 1, List.of(use));
 
-    for (int i = 0; i < 200 && !closed; i++) {
+    for (int i = 0; i < 200; i++) {
       sending.send(message);
     }
 
-    assertThat(closed).isTrue();
+    assertThat(closes).isOne();
   }
 
   @Test
@@ -471,7 +471,7 @@ final class FrameLinkTest {
     receiving.onPiece(firstPieceOfRun(30));
     deliver();
 
-    assertThat(closed).isTrue();
+    assertThat(closes).isOne();
     assertThat(requests.heldBytes() + pool.reservedBytes()).isZero();
   }
 
@@ -616,7 +616,7 @@ final class FrameLinkTest {
 
     @Override
     public void close() {
-      closed = true;
+      closes++;
     }
   }
 }

@@ -2,6 +2,10 @@ package io.flotilla.node.peer;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.HandshakeTimeout;
@@ -17,8 +21,8 @@ import java.util.List;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLEngine;
 import org.junit.jupiter.api.Test;
+import org.slf4j.LoggerFactory;
 
-/** The short read timeout of a link must not interrupt a TLS handshake on a slow host. */
 final class FrameChannelTest {
   private static final class Link extends FrameChannel {
     final List<String> errors = new ArrayList<>();
@@ -45,21 +49,11 @@ final class FrameChannelTest {
     }
   }
 
+  /** It must not interrupt a TLS handshake on a slow host. */
   @Test
   void shortReadTimeoutStartsAfterTheHandshake() throws Exception {
     try (EventLoops loops = new EventLoops(1);
-        PeerMesh mesh =
-            PeerMesh.start(
-                () -> "cluster",
-                new NodeId("1".repeat(40)),
-                1,
-                new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
-                loops,
-                PeerMesh.FRAME_BYTES_MAX,
-                0,
-                PortTls.PLAIN,
-                ClusterSecret.NONE,
-                HistoryCheck.NONE)) {
+        PeerMesh mesh = startMesh(loops)) {
       SSLEngine engine = SSLContext.getDefault().createSSLEngine();
       engine.setUseClientMode(true);
       Link link = new Link(mesh);
@@ -77,5 +71,45 @@ final class FrameChannelTest {
           .containsExactly("TLS handshake failed: the connection was closed before it completed");
       channel.releaseOutbound();
     }
+  }
+
+  @Test
+  void failedWritesOfAnInboundConnectionAreLoggedOnce() throws Exception {
+    ListAppender<ILoggingEvent> logged = new ListAppender<>();
+    Logger logger = (Logger) LoggerFactory.getLogger(InboundPeer.class);
+    Level level = logger.getLevel();
+    logger.setLevel(Level.INFO);
+    logged.start();
+    logger.addAppender(logged);
+    try (EventLoops loops = new EventLoops(1);
+        PeerMesh mesh = startMesh(loops)) {
+      InboundPeer peer = new InboundPeer(mesh, InetSocketAddress.createUnresolved("failing", 1));
+      EmbeddedChannel channel = new EmbeddedChannel(peer);
+      for (int i = 0; i < 10; i++) {
+        peer.write(FrameKind.PONG, new byte[0]);
+      }
+      channel.unsafe().close(channel.newPromise());
+
+      assertThat(logged.list)
+          .filteredOn(event -> event.getFormattedMessage().contains("failing"))
+          .hasSize(1);
+    } finally {
+      logger.detachAppender(logged);
+      logger.setLevel(level);
+    }
+  }
+
+  private static PeerMesh startMesh(EventLoops loops) throws Exception {
+    return PeerMesh.start(
+        () -> "cluster",
+        new NodeId("1".repeat(40)),
+        1,
+        new InetSocketAddress(InetAddress.getLoopbackAddress(), 0),
+        loops,
+        PeerMesh.FRAME_BYTES_MAX,
+        0,
+        PortTls.PLAIN,
+        ClusterSecret.NONE,
+        HistoryCheck.NONE);
   }
 }
