@@ -239,7 +239,8 @@ final class Planner {
           "another flush ("
               + describe(previous)
               + ") came shortly before. To recover the keys that it deleted, use --before-flush "
-              + number);
+              + number
+              + ". If some of them have been written or restored since, a restore also needs --existing replace");
     }
   }
 

@@ -132,7 +132,9 @@ final class BeforeFlushTest extends ArchiveFixture {
         .containsExactly(3, 3);
     assertThat(archive.export(beforeFlush(1)).values()).containsExactly("1", "1", "1");
     assertThat(archive.export(LAST_FLUSH).values()).containsExactly("2", "2", "2");
-    assertThat(archive.notices).anyMatch(notice -> notice.contains("use --before-flush 1"));
+    assertThat(archive.notices)
+        .anyMatch(notice ->
+            notice.contains("use --before-flush 1") && notice.contains("--existing replace"));
     assertThat(archive.failure(beforeFlush(3)).getMessage()).contains("last flush is number 2");
   }
 
