@@ -74,10 +74,7 @@ final class RdbTransfer {
           } catch (IOException | InterruptedException | RuntimeException e) {
             log.warn(
                 "cannot send an RDB file: client={} cause={}", connection.remote(), e.toString());
-            onLoop(
-                begun
-                    ? connection::abort
-                    : () -> request.complete(Reply.error("ERR " + e.getMessage())));
+            fail(e);
           }
         });
   }

@@ -13,7 +13,6 @@ import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
-import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -53,8 +52,6 @@ final class ReplicaFeed implements SessionFeature {
     }
   }
 
-  private static final long NO_OFFSET = -1;
-
   private final Session session;
   private final Handshake handshake;
   private final Semaphore permits;
@@ -63,7 +60,9 @@ final class ReplicaFeed implements SessionFeature {
   /** The stream's lock can be held during a write to its file, so the loop never takes it. */
   private final CompletableFuture<ReplicaLink> link = new CompletableFuture<>();
 
-  private final AtomicLong unreportedOffset = new AtomicLong(NO_OFFSET);
+  private final OffsetReporter offsets =
+      new OffsetReporter(
+          task -> withLink(started -> task.run()), offset -> link.join().acknowledge(offset));
 
   /** Creates a feed, whose file needs one of these permits. */
   ReplicaFeed(Session session, Handshake handshake, Semaphore permits) {
@@ -164,18 +163,7 @@ final class ReplicaFeed implements SessionFeature {
 
   /** Handles REPLCONF ACK. */
   void acknowledge(long offset) {
-    if (offset >= 0 && unreportedOffset.getAndSet(offset) == NO_OFFSET) {
-      withLink(this::reportOffsets);
-    }
-  }
-
-  /** The offset stays set while this thread waits for the stream's lock, so no other starts. */
-  private void reportOffsets(ReplicaLink started) {
-    long offset;
-    do {
-      offset = unreportedOffset.get();
-      started.acknowledge(offset);
-    } while (!unreportedOffset.compareAndSet(offset, NO_OFFSET));
+    offsets.add(offset);
   }
 
   @Override
