@@ -19,9 +19,6 @@ import picocli.CommandLine.ParseResult;
 
 /** Connection and output options apply to the last command, wherever they appear before it. */
 final class LeadingOptionsTest {
-  /** These connect to a cluster, but print only one sentence. */
-  private static final List<String> WITHOUT_OUTPUT_OPTIONS = List.of("node join", "node trim");
-
   @TempDir private Path directory = Path.of("");
   private final StringWriter output = new StringWriter();
 
@@ -58,15 +55,13 @@ final class LeadingOptionsTest {
 
     assertThat(commands).contains("status", "slots", "slots move", "config get", "node drain");
     for (String command : commands) {
-      boolean hasOutput = !WITHOUT_OUTPUT_OPTIONS.contains(command);
       ParseResult last =
           parseLast(
-              "-e a:1 --token t --timeout 1s --dir d --cacert c "
-                  + (hasOutput ? "-o json --color never --wide " : "")
+              "-e a:1 --token t --timeout 1s --dir d --cacert c -o json --color never --wide "
                   + command
                   + " -h");
       assertThat(last.commandSpec().qualifiedName()).isEqualTo("flotilla " + command);
-      assertThat(last.matchedOptions()).as(command).hasSize(hasOutput ? 9 : 6);
+      assertThat(last.matchedOptions()).as(command).hasSize(9);
     }
   }
 

@@ -16,8 +16,10 @@ import io.flotilla.proto.admin.StatusRequest;
 import io.grpc.Status;
 import io.grpc.stub.StreamObserver;
 import java.io.IOException;
+import java.io.StringWriter;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.BeforeEach;
@@ -46,6 +48,13 @@ final class MembershipCommandTest {
     run(ExitCode.OK, "node trim db 2");
     run(ExitCode.OK, "node trim db 2");
     assertThat(members).containsExactly("db-0", "db-1");
+  }
+
+  @Test
+  void jsonListsTheMembersWithoutTheProgress() {
+    assertThat(json("node join db-3:1"))
+        .isEqualToIgnoringWhitespace("{\"members\":[\"db-0\",\"db-1\",\"db-2\",\"db-3\"]}");
+    assertThat(json("node trim db 1")).isEqualToIgnoringWhitespace("{\"members\":[\"db-0\"]}");
   }
 
   @Test
@@ -78,6 +87,14 @@ final class MembershipCommandTest {
 
   private String run(ExitCode expected, String line) {
     return network.run("db-0:1", directory, expected.number(), line);
+  }
+
+  /** Returns the standard output of a successful command. */
+  private String json(String line) {
+    StringWriter out = new StringWriter();
+    String[] arguments = (line + " -e db-0:1 -o json").split(" ");
+    assertThat(network.execute(out, new StringWriter(), Map.of(), directory, arguments)).isZero();
+    return out.toString();
   }
 
   private static <T> void reply(StreamObserver<T> observer, T response) {

@@ -12,6 +12,7 @@ import io.flotilla.cli.output.TerminalText;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.OperationState;
 import io.flotilla.proto.admin.OperationStatus;
 import io.flotilla.proto.admin.ReplaceNodeProgress;
@@ -22,18 +23,19 @@ import java.security.Security;
 import java.time.Duration;
 import java.util.Iterator;
 import java.util.Set;
-import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
+import tools.jackson.databind.node.ArrayNode;
+import tools.jackson.databind.node.JsonNodeFactory;
+import tools.jackson.databind.node.ObjectNode;
 
 /**
  * Base class for the commands that execute the steps of {@link MembershipPlanner}. They plan again
  * after any failure, including an unknown outcome, because each step follows from the status.
  */
-public abstract class MembershipCommand implements Callable<Integer> {
+public abstract class MembershipCommand extends ClusterCommand {
   /** Each attempt queries every node. */
   private static final Duration RETRY_PAUSE = Duration.ofSeconds(2);
 
@@ -42,10 +44,6 @@ public abstract class MembershipCommand implements Callable<Integer> {
 
   private static final Set<String> PERMANENT_FAILURES =
       Set.of("needs-operator", "no-cluster-named", "old-level", "transport");
-
-  final CliContext context;
-
-  @Mixin ConnectionOptions connection = new ConnectionOptions();
 
   @Option(
       names = "--retry-for",
@@ -60,12 +58,20 @@ public abstract class MembershipCommand implements Callable<Integer> {
   private String lastMessage = "";
 
   private MembershipCommand(CliContext context) {
-    this.context = context;
+    super(context);
   }
 
   abstract MembershipStep plan(ClusterStatus status);
 
   abstract String result();
+
+  /** Describes the members in the status that has ended the command. */
+  private static ObjectNode json(ClusterStatus status) {
+    ObjectNode result = JsonNodeFactory.instance.objectNode();
+    ArrayNode members = result.putArray("members");
+    status.getNodesList().stream().map(NodeStatus::getName).sorted().forEachOrdered(members::add);
+    return result;
+  }
 
   /** Called after the command has waited for another caller's operation. */
   void afterOtherOperation() throws InterruptedException {}
@@ -76,10 +82,10 @@ public abstract class MembershipCommand implements Callable<Integer> {
     Security.setProperty("networkaddress.cache.ttl", "1");
     Security.setProperty("networkaddress.cache.negative.ttl", "1");
     long progressNanos = System.nanoTime();
-    boolean done = false;
-    while (!done) {
+    ClusterStatus reached = null;
+    while (reached == null) {
       try {
-        done = takeStep();
+        reached = takeStep();
         progressNanos = System.nanoTime();
       } catch (CliException e) {
         if (!shouldRetry(e, progressNanos)) {
@@ -92,7 +98,11 @@ public abstract class MembershipCommand implements Callable<Integer> {
         Thread.sleep(RETRY_PAUSE);
       }
     }
-    context.out().println(result());
+    if (output.json()) {
+      output.print(context, json(reached));
+    } else {
+      context.out().println(result());
+    }
     return ExitCode.OK.number();
   }
 
@@ -103,8 +113,8 @@ public abstract class MembershipCommand implements Callable<Integer> {
             || Duration.ofNanos(System.nanoTime() - progressNanos).compareTo(retryFor) < 0);
   }
 
-  /** Returns whether the command is complete. */
-  private boolean takeStep() throws InterruptedException {
+  /** Returns the status if it shows that the command is complete, and otherwise null. */
+  private @Nullable ClusterStatus takeStep() throws InterruptedException {
     ClusterStatus status;
     HostPort member;
     try (AdminSession session = connection.open(context)) {
@@ -113,7 +123,7 @@ public abstract class MembershipCommand implements Callable<Integer> {
     }
     switch (plan(status)) {
       case MembershipStep.Done() -> {
-        return true;
+        return status;
       }
       case MembershipStep.Wait(String reason) ->
           throw new CliException(ExitCode.REFUSED, "not-healthy", reason + ".");
@@ -126,7 +136,7 @@ public abstract class MembershipCommand implements Callable<Integer> {
       case MembershipStep.Reshape(ReshapeRequest request) ->
           changed = reshape(member, request, status);
     }
-    return false;
+    return null;
   }
 
   private void replace(HostPort member, ReplaceNodeRequest request) {
