@@ -10,7 +10,7 @@ import java.util.List;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** A Redis whose replies to FT._LIST and FT.INFO are simulated. */
+/** A Redis whose replies to FT._LIST, FT.INFO and FT.ALIASLIST are simulated. */
 @Tag("cluster")
 final class FollowSearchTest extends FollowFixture {
   @Override
@@ -19,7 +19,7 @@ final class FollowSearchTest extends FollowFixture {
   }
 
   private static String info(String fieldType) {
-    return "{'index_definition', {'key_type', 'HASH', 'prefixes', {''}, 'default_score', '1'},"
+    return "{'index_name', 'idx', 'index_definition', {'key_type', 'HASH', 'prefixes', {''}, 'default_score', '1'},"
         + " 'attributes', {{'identifier', 'f', 'attribute', 'f', 'type', '"
         + fieldType
         + "'}}}";
@@ -27,11 +27,7 @@ final class FollowSearchTest extends FollowFixture {
 
   @Test
   void copiesDefinitionsAndComparesThemWhileWritesAreRefused() throws IOException {
-    Source source = source();
-    assumeTrue(source.supports("EVAL_RO"), "needs Redis 7");
-    source.call("HSET doc f 5");
-    Relay relay = closeLater(new Relay(source));
-    relay.simulate("FT._LIST", "{'idx'}");
+    Relay relay = relayWithIndex();
     relay.simulate("FT.INFO idx", info("GEOSHAPE"));
     assertThat(follow(relay.url(), "--check").awaitExit(1))
         .contains("search index \"idx\"", "GEOSHAPE");
@@ -52,5 +48,47 @@ final class FollowSearchTest extends FollowFixture {
 
     assertThat(cutOver.awaitExit(0)).contains("without their aliases");
     assertThat(inFlotilla("FT.SEARCH idx", "@f:[1 9]", "NOCONTENT")).isEqualTo("[1, doc]");
+  }
+
+  @Test
+  void copiesTheAliasesThatTheSourceListsAtTheCutOver() throws IOException {
+    Relay relay = relayWithIndex();
+    relay.simulate("FT.ALIASLIST idx", "{'early'}");
+    relay.hold("10000", "min-replicas-to-write");
+    FollowProcess cutOver = cutOver(relay.url(), "--replace");
+    relay.awaitHeld();
+    assertThat(inFlotilla("FT.INFO early")).contains("idx");
+    relay.simulate("FT.ALIASLIST idx", "{'late'}");
+    relay.release();
+
+    assertThat(cutOver.awaitExit(0)).doesNotContain("without their aliases");
+    assertThat(inFlotilla("FT.SEARCH late * NOCONTENT")).isEqualTo("[1, doc]");
+    assertThatThrownBy(() -> inFlotilla("FT.INFO early")).hasMessageContaining("Unknown index");
+  }
+
+  @Test
+  void copiesNamedAliasesFromASourceThatCannotListThem() throws IOException {
+    Relay relay = relayWithIndex();
+    relay.simulate("FT.INFO live", info("TAG"));
+    relay.simulate("FT.INFO typo", "{err='Unknown index name'}");
+    assertThat(follow(relay.url(), "--check", "--replace").awaitExit(0))
+        .contains("without their aliases", "--alias");
+    assertThat(
+            follow(relay.url(), "--check", "--replace", "--alias=typo", "--alias=idx").awaitExit(1))
+        .contains("alias \"typo\": FT.INFO failed", "alias \"idx\": FT.INFO does not report");
+
+    assertThat(cutOver(relay.url(), "--replace", "--alias=live").awaitExit(0))
+        .contains("other than live");
+    assertThat(inFlotilla("FT.SEARCH live * NOCONTENT")).isEqualTo("[1, doc]");
+  }
+
+  private Relay relayWithIndex() throws IOException {
+    Source source = source();
+    assumeTrue(source.supports("EVAL_RO"), "needs Redis 7");
+    source.call("HSET doc f 5");
+    Relay relay = closeLater(new Relay(source));
+    relay.simulate("FT._LIST", "{'idx'}");
+    relay.simulate("FT.INFO idx", info("TAG"));
+    return relay;
   }
 }

@@ -97,6 +97,13 @@ public final class FollowCommand extends ClusterCommand {
   private boolean keepDatabases;
 
   @Option(
+      names = "--alias",
+      paramLabel = "NAME",
+      description =
+          "Copy this alias of a search index, from a source that cannot list them (before Redis 8.10). Repeatable.")
+  private List<String> aliases = new ArrayList<>();
+
+  @Option(
       names = "--replace",
       description =
           "Start even if the cluster is not empty. Its keys, function libraries and search indexes are overwritten, or deleted if the source does not have them.")
@@ -147,6 +154,7 @@ public final class FollowCommand extends ClusterCommand {
     FollowOptions options =
         new FollowOptions(
             new DatabaseMapping(databases, allDatabases, keepDatabases),
+            List.copyOf(aliases),
             cutOver,
             maxPause == null ? DEFAULT_MAX_PAUSE : maxPause,
             writesStopped,

@@ -3,6 +3,7 @@ package io.flotilla.cli.follow;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.redis.RedisConnection;
 import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.SourceIndexes;
 import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.follow.BlockingFinding;
@@ -34,7 +35,7 @@ final class CompatibilityCheck {
   private static final Pattern ADMINISTRATIVE =
       Pattern.compile(
           "(p?sync|replconf|replicaof|slaveof|failover|cluster|module|debug|restore-asking)(\\|.*)?"
-              + "|(_ft\\.|ft\\._|search\\.).*|ft\\.info");
+              + "|(_ft\\.|ft\\._|search\\.).*|ft\\.(info|aliaslist)");
 
   /** Flotilla knows these commands, but only to explain what replaces them. */
   private static final Pattern REJECTED = Pattern.compile("acl\\|load|hotkeys.*");
@@ -313,12 +314,16 @@ final class CompatibilityCheck {
   }
 
   private void indexes() throws IOException {
-    int count = new IndexCopier(source, target, mapping).read().definitions().size();
-    if (count > 0) {
+    SourceIndexes indexes = new IndexCopier(source, target, options).read();
+    if (!indexes.definitions().isEmpty() && !indexes.listsAliases()) {
       report.addFindings(
           "Search indexes ("
-              + count
-              + ") are copied without their aliases, which the source cannot list. Add those with FT.ALIASADD after the cut-over.");
+              + indexes.definitions().size()
+              + ") are copied without their aliases"
+              + (options.aliases().isEmpty()
+                  ? ""
+                  : " other than " + String.join(", ", options.aliases()))
+              + ", because the source lacks or refuses FT.ALIASLIST (Redis 8.10). Name each alias with --alias.");
     }
   }
 

@@ -80,7 +80,7 @@ final class DataCheck {
               .getProblemsList());
     }
     problems.setIndexes(
-        new IndexCopier(source, target, options.databases())
+        new IndexCopier(source, target, options)
             .sync(SyncIndexesRequest.newBuilder().setCheckOnly(true)));
     if (!options.skipInvalid()) {
       problems.requireNone(ExitCode.REFUSED);

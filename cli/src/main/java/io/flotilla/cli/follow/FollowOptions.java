@@ -1,6 +1,7 @@
 package io.flotilla.cli.follow;
 
 import java.time.Duration;
+import java.util.List;
 import java.util.Set;
 
 /**
@@ -10,6 +11,7 @@ import java.util.Set;
  */
 public record FollowOptions(
     DatabaseMapping databases,
+    List<String> aliases,
     boolean cutOver,
     Duration maxPause,
     boolean writesStopped,

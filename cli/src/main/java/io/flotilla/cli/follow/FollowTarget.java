@@ -167,10 +167,10 @@ final class FollowTarget implements AutoCloseable {
    * Counts the function libraries and search indexes that a migration from this source would
    * replace.
    */
-  int countDefinitions(RedisSource source, DatabaseMapping mapping) throws IOException {
+  int countDefinitions(RedisSource source, FollowOptions options) throws IOException {
     int libraries =
         source.isRedis7() ? describe(DescribeTargetRequest.newBuilder()).getLibraries() : 0;
-    return libraries + new IndexCopier(source, this, mapping).countReplaced();
+    return libraries + new IndexCopier(source, this, options).countReplaced();
   }
 
   boolean recordsMigrations() throws IOException {

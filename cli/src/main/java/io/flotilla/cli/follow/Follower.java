@@ -354,7 +354,7 @@ final class Follower implements AutoCloseable {
     }
     if (version != definitionsVersion || alwaysCompareIndexes) {
       problems.setIndexes(
-          new IndexCopier(source, target, options.databases())
+          new IndexCopier(source, target, options)
               .sync(SyncIndexesRequest.newBuilder().setFence(fence)));
     }
     definitionsVersion = version;

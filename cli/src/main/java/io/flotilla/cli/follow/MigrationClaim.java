@@ -138,8 +138,7 @@ final class MigrationClaim {
       throws IOException {
     requireConsent(previous);
     LiveMigration starting = store(claim.setState(State.STATE_STARTING));
-    if (target.countKeys(options.databases()) + target.countDefinitions(source, options.databases())
-        > 0) {
+    if (target.countKeys(options.databases()) + target.countDefinitions(source, options) > 0) {
       store(ended(starting, State.STATE_ABANDONED));
       throw new CliException(
           ExitCode.REFUSED,
@@ -163,8 +162,7 @@ final class MigrationClaim {
 
   private void requireConsent(RecordedMigration recorded) throws IOException {
     recorded.requireConsent(
-        target.countKeys(options.databases()),
-        target.countDefinitions(source, options.databases()));
+        target.countKeys(options.databases()), target.countDefinitions(source, options));
   }
 
   /** Stores the undo commands, for an operator who loses the checkpoint during the pause. */

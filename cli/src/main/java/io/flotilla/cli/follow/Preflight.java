@@ -174,8 +174,7 @@ final class Preflight {
           "old-level", "--keep-databases needs feature level 3. Run `flotilla upgrade finalize`.");
     }
     recorded.requireConsent(
-        target.countKeys(options.databases()),
-        target.countDefinitions(source, options.databases()));
+        target.countKeys(options.databases()), target.countDefinitions(source, options));
     recorded.requireNoAddedKeys(recorded.countAddedKeys(target));
     List<String> shortages =
         options.skipMemoryCheck()

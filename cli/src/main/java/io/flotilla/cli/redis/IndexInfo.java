@@ -17,11 +17,22 @@ final class IndexInfo {
 
   private IndexInfo() {}
 
-  static List<ByteString> createArguments(RedisReply info) throws ProtocolException {
+  /** The name of the index, also in the reply for an alias; empty if the reply has none. */
+  static ByteString name(RedisReply info) throws ProtocolException {
+    RedisReply name = sections(info).get("index_name");
+    return name == null ? ByteString.EMPTY : name.bytes();
+  }
+
+  private static Map<String, RedisReply> sections(RedisReply info) throws ProtocolException {
     Map<String, RedisReply> sections = new HashMap<>();
     for (int i = 0; i + 1 < info.elements().size(); i += 2) {
       sections.put(info.at(i).text(), info.at(i + 1));
     }
+    return sections;
+  }
+
+  static List<ByteString> createArguments(RedisReply info) throws ProtocolException {
+    Map<String, RedisReply> sections = sections(info);
     RedisReply absent = RedisReply.of(RedisReply.Type.NIL, "");
     IndexInfo result = new IndexInfo();
     result.definition(sections.getOrDefault("index_definition", absent));

@@ -31,6 +31,7 @@ final class FullScanTest {
   private static final FollowOptions OPTIONS =
       new FollowOptions(
           MAPPING,
+          List.of(),
           false,
           Duration.ZERO,
           false,

@@ -122,6 +122,14 @@ final class IndexSet {
     }
   }
 
+  /** Gives the index with the same name exactly the aliases of this one. */
+  void replaceAliases(SearchIndex index) {
+    List<ByteString> aliases = index.getAliasesList().stream().sorted(NAME_ORDER).toList();
+    byName.computeIfPresent(
+        index.getName(),
+        (name, own) -> own.toBuilder().clearAliases().addAllAliases(aliases).build());
+  }
+
   /** Throws if a cluster cannot have these indexes together. */
   void validate(int featureLevel) {
     String error = SearchIndexRegistry.validate(all(), featureLevel);

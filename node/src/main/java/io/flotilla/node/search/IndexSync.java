@@ -29,9 +29,13 @@ public final class IndexSync {
       }
     }
     if (!request.getCheckOnly()) {
-      replace(new ClusterIndexes(cluster, request.getMigrationRun()), wanted, checkFence);
+      replace(
+          new ClusterIndexes(cluster, request.getMigrationRun()),
+          wanted,
+          request.getReplaceAliases(),
+          checkFence);
     }
-    return response.build();
+    return response.setReplacesAliases(request.getReplaceAliases()).build();
   }
 
   private static List<SearchIndex> with(
@@ -41,12 +45,13 @@ public final class IndexSync {
       throw new CommandException("ERR the masters have different definitions of it");
     }
     set.define(index);
+    set.replaceAliases(index);
     set.validate(featureLevel);
     return set.all();
   }
 
   private static void replace(
-      ClusterIndexes indexes, List<SearchIndex> wanted, Runnable checkFence) {
+      ClusterIndexes indexes, List<SearchIndex> wanted, boolean withAliases, Runnable checkFence) {
     try {
       IndexSet current = indexes.read();
       indexes.change(set -> {
@@ -61,6 +66,12 @@ public final class IndexSync {
             set.define(index);
           });
         }
+      }
+      if (withAliases && !wanted.isEmpty()) {
+        indexes.change(set -> {
+          checkFence.run();
+          wanted.forEach(set::replaceAliases);
+        });
       }
     } catch (CommandException e) {
       throw IndexImport.noProgress(e);

@@ -23,6 +23,12 @@ final class IndexSyncTest {
         .getProblemsList();
   }
 
+  private List<String> syncWithAliases(SearchIndex... indexes) {
+    SyncIndexesRequest.Builder request = SyncIndexesRequest.newBuilder().setReplaceAliases(true);
+    return IndexSync.run(cluster, request.addAllIndexes(List.of(indexes)).build(), () -> {})
+        .getProblemsList();
+  }
+
   @Test
   void onlyChangedIndexesAreRebuilt() {
     sync(index("a", "TAG"), index("b", "TAG"), index("c", "TAG"));
@@ -35,6 +41,28 @@ final class IndexSyncTest {
     assertThat(cluster.metadata().getSearchIndexes(0)).isEqualTo(before.getSearchIndexes(0));
     assertThat(cluster.metadata().getSearchIndexes(1).getId())
         .isNotEqualTo(before.getSearchIndexes(1).getId());
+  }
+
+  @Test
+  void aliasesAreReplacedWithoutRebuilding() {
+    syncWithAliases(index("a", "TAG", "y", "x"), index("b", "TAG", "z"));
+    assertThat(withoutIds(cluster))
+        .containsExactly(index("a", "TAG", "x", "y"), index("b", "TAG", "z"));
+    long id = cluster.metadata().getSearchIndexes(1).getId();
+
+    syncWithAliases(index("a", "TAG"), index("b", "TAG", "a2", "x"), index("z", "TAG"));
+
+    assertThat(withoutIds(cluster))
+        .containsExactly(index("a", "TAG"), index("b", "TAG", "a2", "x"), index("z", "TAG"));
+    assertThat(cluster.metadata().getSearchIndexes(1).getId()).isEqualTo(id);
+  }
+
+  @Test
+  void aliasWithTheNameOfAnIndexIsAProblem() {
+    assertThat(syncWithAliases(index("a", "TAG"), index("b", "TAG", "a")))
+        .singleElement()
+        .asString()
+        .contains("must be unique");
   }
 
   @Test
