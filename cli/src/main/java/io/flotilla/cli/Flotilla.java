@@ -10,6 +10,7 @@ import io.flotilla.cli.command.ArchiveWriteCommands;
 import io.flotilla.cli.command.BackupCommand;
 import io.flotilla.cli.command.CertCommand;
 import io.flotilla.cli.command.ChangeCommands;
+import io.flotilla.cli.command.CheckCommand;
 import io.flotilla.cli.command.CompletionCommand;
 import io.flotilla.cli.command.ConfigCommand;
 import io.flotilla.cli.command.DebugBundleCommand;
@@ -82,6 +83,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new DownCommand(context))
             .addSubcommand(new RestartCommand(context))
             .addSubcommand(new ViewCommands.StatusCommand(context))
+            .addSubcommand(new CheckCommand(context))
             .addSubcommand(new ViewCommands.NodesCommand(context))
             .addSubcommand(new ViewCommands.ShardsCommand(context))
             .addSubcommand(

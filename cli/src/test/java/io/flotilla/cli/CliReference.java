@@ -52,6 +52,7 @@ final class CliReference {
   private static final Map<String, String> GUIDES =
       Map.ofEntries(
           Map.entry("restart", "operations.md#restart-nodes"),
+          Map.entry("check", "production.md#checklist"),
           Map.entry("slots move", "slots.md#move-slots"),
           Map.entry("transfer-leader", "operations.md#move-leaders"),
           Map.entry("backup", "backup.md#take-a-backup"),

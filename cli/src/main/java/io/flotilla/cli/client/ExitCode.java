@@ -23,11 +23,12 @@ public enum ExitCode {
   INCOMPLETE(
       6,
       "verify, snapshot, node drain, archive start: a node did not respond or could not complete the"
-          + " request; archive verify: the archive has gaps"),
+          + " request; archive verify: the archive has gaps; check: a result is unknown"),
   DEGRADED(
       7,
-      "status: all slots are served, but another failure may cause an outage; archive status: the archive lags"),
-  DOWN(8, "status: some slots are not served"),
+      "status: all slots are served, but another failure may cause an outage; archive status: the archive lags;"
+          + " check: a check failed"),
+  DOWN(8, "status, check: some slots are not served"),
   LOCAL_FAILURE(
       9,
       "up, down, backup, archive, restore, import, follow, cert, debug-bundle: error with a local process, port"

@@ -141,6 +141,15 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
     return user.enabled() && user.noPassword();
   }
 
+  /** Counts the enabled users that accept any password at this node. */
+  public int usersWithoutPassword(SessionContext sessionContext) {
+    return (int)
+        users.users().values().stream()
+            .map(user -> user.withNodePassword(sessionContext.settings().password()))
+            .filter(user -> user.enabled() && user.noPassword())
+            .count();
+  }
+
   @Override
   public boolean authenticate(Session session, byte[] user, byte[] password) {
     String name = Ascii.text(user);

@@ -28,6 +28,7 @@ public final class DiskGuard {
   private final int lowPercent;
   private final int criticalPercent;
   private @Nullable FileStore store;
+  private volatile String fileSystem = "";
   private volatile boolean low;
   private volatile boolean critical;
   private volatile long totalBytes;
@@ -44,6 +45,7 @@ public final class DiskGuard {
   public void poll() throws IOException {
     if (store == null) {
       store = Files.getFileStore(directory); // reads the mount table, so it is done once
+      fileSystem = store.type();
     }
     long total = store.getTotalSpace();
     update(total, total - store.getUnallocatedSpace(), store.getUsableSpace());
@@ -97,6 +99,11 @@ public final class DiskGuard {
 
   public long usedPercent() {
     return Math.round(usedPercent);
+  }
+
+  /** The type of the file system, such as ext4. Empty before the first poll. */
+  public String fileSystem() {
+    return fileSystem;
   }
 
   public long totalBytes() {

@@ -7,6 +7,7 @@ import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
+import java.util.OptionalInt;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +34,7 @@ public final class DiskProbe implements AutoCloseable {
   private final FsyncLatencies latencies = new FsyncLatencies();
   private volatile Latency latency = new Latency(0, 0);
   private volatile @Nullable Long pendingWrite;
+  private volatile boolean measured;
   private volatile boolean closed;
 
   private DiskProbe(Path directory) {
@@ -48,6 +50,20 @@ public final class DiskProbe implements AutoCloseable {
 
   public Latency latency() {
     return latency;
+  }
+
+  /**
+   * Returns the upper quartile, or the age of a write that has stalled. Empty during the first
+   * seconds, and while the probe fails.
+   */
+  public OptionalInt recentMillis() {
+    Long startNanos = pendingWrite;
+    long pendingMillis =
+        startNanos == null ? 0 : TimeUnit.NANOSECONDS.toMillis(System.nanoTime() - startNanos);
+    if (pendingMillis > PERIOD.toMillis()) {
+      return OptionalInt.of(Math.clamp(pendingMillis, 0, Integer.MAX_VALUE));
+    }
+    return measured ? OptionalInt.of(latency.highMillis) : OptionalInt.empty();
   }
 
   /** Identifies the write in progress; null between writes. */
@@ -67,6 +83,7 @@ public final class DiskProbe implements AutoCloseable {
         probe(channel);
       } catch (IOException e) {
         pendingWrite = null;
+        measured = false;
         latency = new Latency(0, latency.highMillis);
         if (!closed && warnings.isDue(System.nanoTime())) {
           log.warn(
@@ -91,6 +108,7 @@ public final class DiskProbe implements AutoCloseable {
       long schedulingNanos = Math.max(0, startNanos - dueNanos);
       long millis = TimeUnit.NANOSECONDS.toMillis(endNanos - startNanos - schedulingNanos);
       latency = latencies.add(Math.clamp(millis, 0, Integer.MAX_VALUE), endNanos);
+      measured = latencies.hasEnoughSamples();
       dueNanos = endNanos + PERIOD.toNanos();
       LockSupport.parkNanos(PERIOD.toNanos());
     }

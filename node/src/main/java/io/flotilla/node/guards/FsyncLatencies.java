@@ -15,6 +15,10 @@ final class FsyncLatencies {
 
   private final ArrayDeque<Sample> samples = new ArrayDeque<>();
 
+  boolean hasEnoughSamples() {
+    return samples.size() >= MIN_SAMPLES;
+  }
+
   /** Adds a sample and returns the window's quartiles. */
   DiskProbe.Latency add(int millis, long nowNanos) {
     samples.add(new Sample(nowNanos, millis));

@@ -65,12 +65,17 @@ public record ProcessMemory(
     return fixedDirectBytes + heapBytes / MIN_REPLY_FRACTION / 3 * 4;
   }
 
+  /** The memory of the process when its heap is full. */
+  public long neededBytes() {
+    return heapBytes + jvmBytes() + minDirectBytes();
+  }
+
   /**
    * Explains why the total may exceed the limit. That does not prevent a start, because the heap
    * grows only with the data.
    */
   public Optional<String> warning() {
-    long totalBytes = heapBytes + jvmBytes() + minDirectBytes();
+    long totalBytes = neededBytes();
     if (totalBytes <= limitBytes) {
       return Optional.empty();
     }

@@ -103,9 +103,28 @@ public final class NodeRpcClient {
   }
 
   private LocalStatusResponse localStatus(Node n) {
-    return nodeClient
-        .probe(admin(n), STATUS_TIMEOUT)
-        .localStatus(LocalStatusRequest.getDefaultInstance());
+    long sentMillis = System.currentTimeMillis();
+    LocalStatusResponse response =
+        nodeClient
+            .probe(admin(n), STATUS_TIMEOUT)
+            .localStatus(LocalStatusRequest.getDefaultInstance());
+    return withClockOffset(response, sentMillis, System.currentTimeMillis());
+  }
+
+  /** Compares the node's clock with the middle of the call, unless this node's clock went back. */
+  static LocalStatusResponse withClockOffset(
+      LocalStatusResponse response, long sentMillis, long receivedMillis) {
+    if (response.getWallMillis() == 0 || receivedMillis < sentMillis) {
+      return response;
+    }
+    long errorMillis = Math.ceilDiv(receivedMillis - sentMillis, 2);
+    LocalStatusResponse.Builder measured = response.toBuilder();
+    measured
+        .getNodeBuilder()
+        .getClockBuilder()
+        .setMillis(response.getWallMillis() - sentMillis - errorMillis)
+        .setErrorMillis(errorMillis);
+    return measured.build();
   }
 
   private Identity identify(Node n) {

@@ -253,6 +253,10 @@ final class ClientServer {
     return nodeInfo;
   }
 
+  int usersWithoutPassword() {
+    return access.usersWithoutPassword(sessionContext);
+  }
+
   ProbeConnections probes() {
     return probes;
   }

@@ -112,6 +112,10 @@ final class FaultMonitor implements AutoCloseable {
     checks.every(FaultDetector.PERIOD, "checking the disk and links", this::tick);
   }
 
+  DiskProbe diskProbe() {
+    return disk;
+  }
+
   private void measureDelay(LatencyEvents latency) {
     long delayNanos = delay.sample(System.nanoTime(), member.shards().activity().isIdle());
     long before = collections;

@@ -14,6 +14,7 @@ import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.Identity;
+import io.flotilla.proto.admin.NodeEnvironment;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ReplicaRole;
@@ -142,6 +143,10 @@ final class LocalStatusHandler implements StatusHandler {
     if (coordinator != null) {
       node.setCrossShard(coordinator.stats().load());
     }
+    NodeEnvironment environment = state.environment();
+    if (environment != null) {
+      node.setEnvironment(environment);
+    }
     b.setNode(node);
     List<GroupId> groups = new ArrayList<>(member.groups().visible());
     List<@Nullable CompletableFuture<ShardSummary>> statsFutures = new ArrayList<>();
@@ -173,7 +178,7 @@ final class LocalStatusHandler implements StatusHandler {
       }
     }
     health.addTo(b, member);
-    return b.build();
+    return b.setWallMillis(System.currentTimeMillis()).build();
   }
 
   @Override

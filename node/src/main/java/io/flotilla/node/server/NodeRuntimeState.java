@@ -8,6 +8,7 @@ import io.flotilla.node.search.ReplicaIndexStatus;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.node.transactions.NodeCoordinator;
+import io.flotilla.proto.admin.NodeEnvironment;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.nodes.LocalStatusResponse.LocalIndex;
 import java.util.List;
@@ -34,6 +35,7 @@ final class NodeRuntimeState {
   private volatile @Nullable ClusterMember member;
   private volatile boolean draining;
   private volatile @Nullable RedisReplicas redisReplicas;
+  private volatile @Nullable EnvironmentReporter environment;
   private volatile LongSupplier archiveLag = () -> 0;
   private volatile Supplier<List<ReplicaIndexStatus>> searchStatus = List::of;
 
@@ -111,6 +113,16 @@ final class NodeRuntimeState {
 
   List<LocalIndex> searchIndexes() {
     return searchStatus.get().stream().map(IndexReports::of).toList();
+  }
+
+  void setEnvironment(EnvironmentReporter reporter) {
+    environment = reporter;
+  }
+
+  /** Returns null until the node has joined a cluster and probes its disk. */
+  @Nullable NodeEnvironment environment() {
+    EnvironmentReporter reporter = environment;
+    return reporter == null ? null : reporter.report(searchIndexes());
   }
 
   void setRedisReplicas(RedisReplicas value) {

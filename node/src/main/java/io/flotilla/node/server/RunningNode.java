@@ -174,6 +174,7 @@ public final class RunningNode implements AutoCloseable {
   private final NodeHealth health;
   private final LeadershipEvacuation evacuation;
   private final NodeMemory memory;
+  private final ProcessMemory process;
   private final NodeMeters meters;
   private final NodeConsole console;
   private final ClientServer clientServer;
@@ -270,7 +271,7 @@ public final class RunningNode implements AutoCloseable {
               state::sizeOf,
               state::leads,
               System::nanoTime);
-      ProcessMemory process =
+      process =
           ProcessMemory.ofProcess(
               heap, directory.groups().size(), ClientServer.eventLoopCount(config));
       process.warning().ifPresent(warning -> log.warn("{}", warning));
@@ -616,17 +617,21 @@ public final class RunningNode implements AutoCloseable {
         PeriodicTasks.IDLE_PERIOD,
         "resolving this node's name",
         new BlockingTask(transfers, advertisedName::isLookupDue, advertisedName::lookUp));
-    resources.push(
-        new FaultMonitor(
-            config,
-            directory.raft(),
-            newMember,
-            health,
-            peers,
-            nodeClient,
-            clientServer.probes(),
-            clientServer.sessionContext().latency(),
-            nonBlocking));
+    FaultMonitor faults =
+        resources.push(
+            new FaultMonitor(
+                config,
+                directory.raft(),
+                newMember,
+                health,
+                peers,
+                nodeClient,
+                clientServer.probes(),
+                clientServer.sessionContext().latency(),
+                nonBlocking));
+    state.setEnvironment(
+        new EnvironmentReporter(
+            config, process, memory, disk, faults.diskProbe(), tls, secret, clientServer));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     resources.push(archive.start());
