@@ -113,6 +113,19 @@ final class CommandsTest {
     return execute(args);
   }
 
+  @ParameterizedTest
+  @CsvSource({"100, 1", "101, 3"})
+  void checkRepeatsStatusThatMeasuredClocksPoorly(int errorMillis, int calls) throws IOException {
+    ClusterStatus.Builder status = admin.status.toBuilder();
+    status.getNodesBuilder(0).getClockBuilder().setErrorMillis(errorMillis);
+    admin.status = status.build();
+
+    executeAt7300("check");
+
+    assertThat(admin.requests).filteredOn(StatusRequest.class::isInstance).hasSize(calls);
+    assertThat(out.toString()).containsPattern("backup +unknown");
+  }
+
   @Test
   void statusExitCodeReflectsHealth() throws IOException {
     assertThat(executeAt7300("status")).isEqualTo(ExitCode.DEGRADED.number());

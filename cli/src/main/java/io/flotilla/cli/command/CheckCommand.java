@@ -26,6 +26,11 @@ import picocli.CommandLine.Option;
           + " unknown, as for a node that is down."
     })
 public final class CheckCommand extends ClusterCommand {
+  private static final int MAX_STATUS_CALLS = 3;
+
+  /** Small enough that a synchronized clock passes. */
+  private static final int MAX_CLOCK_ERROR_MILLIS = 100;
+
   @Option(
       names = "--skip",
       split = COMMA,
@@ -44,8 +49,7 @@ public final class CheckCommand extends ClusterCommand {
   @Override
   public Integer call() {
     try (AdminSession session = connection.open(context)) {
-      ClusterStatus status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
-      Checklist checklist = Checklist.of(status, archive(session), skipped, strict);
+      Checklist checklist = Checklist.of(status(session), archive(session), skipped, strict);
       if (output.json()) {
         output.print(context, ChecklistViews.json(checklist));
       } else {
@@ -53,6 +57,18 @@ public final class CheckCommand extends ClusterCommand {
         context.out().flush();
       }
       return checklist.exitCode().number();
+    }
+  }
+
+  /** Repeats a slow call, such as the first after a start, because it measures clocks poorly. */
+  private static ClusterStatus status(AdminSession session) {
+    for (int calls = 1; ; calls++) {
+      ClusterStatus status = session.query(s -> s.status(StatusRequest.getDefaultInstance()));
+      if (calls == MAX_STATUS_CALLS
+          || status.getNodesList().stream()
+              .allMatch(node -> node.getClock().getErrorMillis() <= MAX_CLOCK_ERROR_MILLIS)) {
+        return status;
+      }
     }
   }
 
