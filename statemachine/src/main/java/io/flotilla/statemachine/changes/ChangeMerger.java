@@ -167,8 +167,10 @@ public final class ChangeMerger {
       case PART -> {
         return tryWrite(shard, change.getPart());
       }
+      // A CHECK entry repeats a FREEZE, which can then leave after that of the slots' next move.
       case FROZEN ->
-          frozen.put(change.getFrozen().getFirstSlot(), change.getFrozen().getMigration());
+          frozen.merge(
+              change.getFrozen().getFirstSlot(), change.getFrozen().getMigration(), Math::max);
       case ARRIVED -> {
         SlotBatch slots = change.getArrived();
         return frozen.remove(slots.getFirstSlot(), slots.getMigration());
