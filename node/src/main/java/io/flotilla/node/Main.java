@@ -1,5 +1,6 @@
 package io.flotilla.node;
 
+import org.slf4j.bridge.SLF4JBridgeHandler;
 import io.flotilla.node.archive.recovery.RecoveryMain;
 import io.flotilla.node.commands.ParameterAdvice;
 import io.flotilla.node.config.ConfigException;
@@ -37,13 +38,13 @@ public final class Main {
   private static final Logger log = LoggerFactory.getLogger(Main.class);
 
   /**
-   * Ratis's shaded gRPC logs through java.util.logging, bypassing logback. Retained here because
-   * java.util.logging references loggers weakly.
+   * Ratis's shaded gRPC logs through java.util.logging. Retained here because that references
+   * loggers weakly.
    */
   private static final java.util.logging.Logger RATIS_GRPC_LOGGER =
       java.util.logging.Logger.getLogger("org.apache.ratis.thirdparty");
 
-  /** Warns outside the log's format at every failed lookup, which the failed call also reports. */
+  /** Warns at every failed lookup, which the failed call also reports. */
   private static final java.util.logging.Logger GRPC_CHANNEL_LOGGER =
       java.util.logging.Logger.getLogger("io.grpc.internal.ManagedChannelImpl");
 
@@ -103,6 +104,8 @@ public final class Main {
       return;
     }
     RecentLog.attach();
+    SLF4JBridgeHandler.removeHandlersForRootLogger();
+    SLF4JBridgeHandler.install();
     RATIS_GRPC_LOGGER.setLevel(java.util.logging.Level.WARNING);
     GRPC_CHANNEL_LOGGER.setLevel(java.util.logging.Level.SEVERE);
     if (copyName != null) {
