@@ -1,6 +1,5 @@
 package io.flotilla.node;
 
-import org.slf4j.bridge.SLF4JBridgeHandler;
 import io.flotilla.node.archive.recovery.RecoveryMain;
 import io.flotilla.node.commands.ParameterAdvice;
 import io.flotilla.node.config.ConfigException;
@@ -25,6 +24,7 @@ import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.slf4j.bridge.SLF4JBridgeHandler;
 
 /**
  * Entry point of the node process. Reads settings from {@code --config FILE}, the environment, or
