@@ -25,6 +25,9 @@ import org.apache.lucene.util.Bits;
 public final class IndexView implements AutoCloseable {
   private final IndexReader reader;
 
+  /** Lucene builds these lazily and without a lock, but a query must use those of its weight. */
+  private final List<LeafReaderContext> leaves;
+
   /**
    * The documents that were replaced or deleted after the reader was opened, in ascending order.
    */
@@ -35,6 +38,7 @@ public final class IndexView implements AutoCloseable {
   IndexView(IndexReader reader, int[] hidden, long fileBytes) {
     this.fileBytes = fileBytes;
     this.reader = reader;
+    this.leaves = reader.leaves();
     this.hidden = hidden;
   }
 
@@ -46,7 +50,7 @@ public final class IndexView implements AutoCloseable {
 
   /** The segments, including those of the overlay. */
   public List<LeafReaderContext> leaves() {
-    return reader.leaves();
+    return leaves;
   }
 
   /** Prepares a query. Its matches must be checked against {@link #liveDocs}. */
