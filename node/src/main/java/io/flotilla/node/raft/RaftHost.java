@@ -679,6 +679,7 @@ public final class RaftHost implements AutoCloseable {
    * @param mayContinue is polled; once it is false, the snapshot in progress is abandoned
    */
   public void snapshotBeforeStop(BooleanSupplier mayContinue) {
+    replicas.values().forEach(each -> each.snapshots().hurry()); // They share the writer.
     for (Replica replica : replicas.values()) {
       if (!mayContinue.getAsBoolean()) {
         abandonSnapshots();

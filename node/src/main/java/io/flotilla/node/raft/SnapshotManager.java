@@ -160,6 +160,18 @@ final class SnapshotManager {
     });
   }
 
+  /** Runs the snapshot in progress at full speed, and lets no other become due. Thread-safe. */
+  void hurry() {
+    replica.post(this::hurryOnLoop);
+  }
+
+  private void hurryOnLoop() {
+    stopping = true;
+    if (running != null) {
+      running.hurry();
+    }
+  }
+
   /**
    * Finishes the snapshot in progress, and takes a last one if the log is still long. Both run at
    * full speed. Thread-safe.
@@ -169,9 +181,8 @@ final class SnapshotManager {
   }
 
   private void prepareStop(CompletableFuture<LogPosition> result) {
-    stopping = true;
+    hurryOnLoop();
     if (running != null && !replica.isClosing()) {
-      running.hurry();
       CompletableFuture<LogPosition> earlier = new CompletableFuture<>();
       waiting.add(earlier);
       var unused = earlier.whenComplete((written, failure) -> prepareStop(result));
@@ -308,7 +319,8 @@ final class SnapshotManager {
       long startNanos = System.nanoTime();
       written = files.write(snapshot);
       if (written == null) {
-        failure = new IOException("superseded by a snapshot from the leader");
+        failure =
+            new IOException("superseded by a snapshot from the leader, or the node is stopping");
       } else {
         counters.snapshotsTaken.increment();
         counters.lastSnapshotMillis = (System.nanoTime() - startNanos) / 1_000_000;

@@ -18,11 +18,15 @@ import java.io.InputStream;
 import java.io.RandomAccessFile;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Iterator;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.apache.ratis.server.storage.FileChunkReader;
@@ -99,6 +103,32 @@ class SnapshotTest {
       cluster.host(node).snapshotBeforeStop(() -> true);
 
       assertThat(cluster.status(node, group).snapshot()).isEqualTo(last.index());
+    }
+  }
+
+  @Test
+  void stopDoesNotQueueBehindPacedSnapshotOfAnotherGroup() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
+      // The host visits its groups in the order of such a map.
+      Map<GroupId, Boolean> groups = new ConcurrentHashMap<>();
+      groups.put(cluster.createGroup(), true);
+      groups.put(cluster.createGroup(), true);
+      Iterator<GroupId> order = groups.keySet().iterator();
+      GroupId other = order.next();
+      GroupId paced = order.next();
+      NodeId node = cluster.nodes().getFirst();
+      RaftHost host = cluster.host(node);
+      LogPosition last = write(cluster, other, 12);
+      cluster.write(paced, "before");
+      cluster.journal(node, paced).holdSnapshotsUntilHurried();
+      CompletableFuture<LogPosition> earlier = host.takeSnapshot(paced);
+      await().until(() -> host.counters().snapshotsInProgress.sum() == 1);
+
+      long deadline = System.nanoTime() + TimeUnit.SECONDS.toNanos(10);
+      host.snapshotBeforeStop(() -> System.nanoTime() - deadline < 0);
+
+      assertThat(earlier).isCompleted();
+      assertThat(cluster.status(node, other).snapshot()).isEqualTo(last.index());
     }
   }
 
