@@ -684,7 +684,7 @@ public final class ConfigKeys {
               "snapshot.log-percent",
               50,
               10,
-              1000,
+              100,
               "The log between a large shard's snapshots, in percent of the last one's size.",
               "Half the value halves the log that a restart replays, and doubles the snapshots written."));
 
