@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -124,13 +125,20 @@ public final class MoveRecords {
     byte[] part = source.block();
     int offset = Math.toIntExact(source.varint());
     int length = Math.toIntExact(source.varint());
-    StringValue string =
-        offset == 0
-            ? StringValue.build(length, true, (at, count) -> new byte[count])
-            : (StringValue) requireNonNull(into.take(key));
+    StringValue string = offset == 0 ? zeros(length) : (StringValue) requireNonNull(into.take(key));
     string.write(offset, part);
     boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
     into.restore(key, becomesBare ? string.asBare() : string, expiresAt, version);
+  }
+
+  /**
+   * Its pages are one array until the parts replace them, because a replica expects an entry of a
+   * migration to need no more memory than its own size.
+   */
+  private static StringValue zeros(int length) {
+    byte[] page = new byte[PagedBytes.PAGE_BYTES];
+    return StringValue.build(
+        length, true, (at, count) -> count == page.length ? page : new byte[count]);
   }
 
   private static byte[][] arguments(ByteSource source) {

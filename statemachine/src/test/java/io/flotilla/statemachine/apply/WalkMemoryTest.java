@@ -2,6 +2,7 @@ package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -12,6 +13,7 @@ import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.lang.ref.WeakReference;
 import java.util.List;
 import java.util.stream.IntStream;
@@ -129,6 +131,26 @@ final class WalkMemoryTest {
     assertThat(destination.machine.moves().status(1).getKeys()).isEqualTo(VALUES + 2);
     assertThat(destination.machine.moves().bytesOf(MOVING))
         .isEqualTo(shard.machine.moves().bytesOf(MOVING));
+  }
+
+  @Test
+  void arrivingStringAllocatesNoMoreThanEachStepContains() {
+    PlainShard destination = new PlainShard(8192, HashSlot.COUNT - 1);
+    shard.raised();
+    destination.raised();
+    shard.run(0, "SETRANGE {b}long 30000000 x");
+    SlotExport export = shard.machine.moves().beginExport(1, MOVING);
+    destination.apply(new LogEntry.Move(0, export.openStep()));
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+
+    while (export.backlog().hasKeys()) {
+      LogEntry step = new LogEntry.Move(0, export.next(VALUE_BYTES));
+      long before = threads.getCurrentThreadAllocatedBytes();
+      destination.apply(step);
+      assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(10_000_000);
+    }
+
+    assertThat(destination.machine.moves().bytesOf(MOVING)).isGreaterThan(30_000_000);
   }
 
   /** Runs one script that makes the call for each key k, with a value v. */
