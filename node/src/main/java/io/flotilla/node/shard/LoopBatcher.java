@@ -205,7 +205,11 @@ final class LoopBatcher implements Runnable {
         completed = 0;
       }
       completed++;
-      strand.completed(request, slice.failure());
+      Failure failure = slice.failure();
+      if (failure != null && failure.definitelyNotApplied()) {
+        shard.chunkSender.discard(request);
+      }
+      strand.completed(request, failure);
       if (!strand.touched) {
         strand.touched = true;
         strand.lastIndex = Math.max(strand.lastIndex, slice.index);

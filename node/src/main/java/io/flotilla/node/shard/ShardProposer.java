@@ -791,7 +791,6 @@ final class ShardProposer {
 
   private void failLockWaiters(List<Request> requests, Failure cause) {
     counters.overloaded(requests.size());
-    requests.forEach(shard.chunkSender::discard);
     fail(requests, cause);
   }
 

@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.UnloadableState;
@@ -9,6 +10,8 @@ import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.SlotExport;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
@@ -16,6 +19,7 @@ import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
@@ -81,6 +85,51 @@ final class ShardMemoryTest {
     assertThat(client.replies).isZero();
     assertThat(shard.log.committed).isEqualTo(committed);
     assertThat(pool.waiters(MemoryUse.APPLYING)).isZero();
+  }
+
+  @Test
+  void largeCommandThatTimesOutInTheQueueReleasesItsChunks() {
+    assertThat(shard.replica.pauseWrites(1, TimeUnit.HOURS.toNanos(1))).isNotNegative();
+    client.send(shard, Request.Kind.WRITE, "SET", "key", LARGE_VALUE);
+    settle();
+    assertThat(shard.replica.chunkSender.heldBytes()).isGreaterThan(10L * MIB);
+
+    node.advance(ProposalSettings.defaults().waitDeadlineNanos());
+    shard.replica.tick(node.shards.clocks.nanoTime().getAsLong());
+    settle();
+
+    assertThat(client.pending).isZero();
+    assertThat(client.replies).isZero();
+    assertThat(pool.reservedBytes(MemoryUse.APPLYING)).isZero();
+  }
+
+  @Test
+  void exportReservesItsBufferedWritesOrFails() {
+    var begun = shard.replica.onLoop(machine -> machine.moves().beginExport(1, SlotSet.ALL));
+    settle();
+    SlotExport export = begun.join();
+    overwrite(4);
+    assertThat(pool.reservedBytes(MemoryUse.SNAPSHOTS)).isGreaterThan(2L * MIB);
+
+    shard.loop.runNow(() -> {
+      while (export.backlog().hasKeys() || export.backlog().writesBytes() > 0) {
+        export.next(MIB);
+      }
+    });
+    assertThat(pool.reservedBytes(MemoryUse.SNAPSHOTS)).isZero();
+
+    pool.open(MemoryUse.REPLIES).add(50 * MIB);
+    overwrite(20);
+    assertThat(client.replies).isEqualTo(24);
+    assertThatThrownBy(() -> export.next(MIB)).hasMessageContaining("faster than they are copied");
+    assertThat(pool.reservedBytes(MemoryUse.SNAPSHOTS)).isZero();
+  }
+
+  private void overwrite(int times) {
+    for (int i = 0; i < times; i++) {
+      client.send(shard, Request.Kind.WRITE, "SET", "key", "v".repeat(600_000));
+      settle();
+    }
   }
 
   @Test

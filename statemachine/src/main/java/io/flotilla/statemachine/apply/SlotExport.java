@@ -58,12 +58,17 @@ public final class SlotExport {
   private final ShardState state;
   private final MoveRecordBuffer keys;
   private final DatabasesWalk walk;
+  private final Memory memory;
   private final Deque<Call> tail = new ArrayDeque<>();
   private final SortedSet<String> destinationScripts = new TreeSet<>();
   private ByteString unsent = ByteString.EMPTY;
   private boolean keysLeft = true;
   private boolean scriptsLeft;
   private long tailBytes;
+
+  /** The size of the tail, and of the writes that have left it for {@link #unsent}. */
+  private long reservedWriteBytes;
+
   private long sequence;
   private @Nullable String failure;
 
@@ -77,7 +82,18 @@ public final class SlotExport {
     }
   }
 
-  SlotExport(long number, SlotSet slots, ShardState state, Supplier<ChunkQueue> queues) {
+  /** Accounts for the writes that an export buffers. */
+  @FunctionalInterface
+  public interface Memory {
+    /**
+     * Returns whether the export may hold this much in all. It may always hold less than before.
+     */
+    boolean resize(long bytes);
+  }
+
+  SlotExport(
+      long number, SlotSet slots, ShardState state, Supplier<ChunkQueue> queues, Memory memory) {
+    this.memory = memory;
     this.number = number;
     this.slots = slots;
     this.state = state;
@@ -126,6 +142,10 @@ public final class SlotExport {
     }
     ByteString content = unsent.substring(0, Math.min(unsent.size(), STEP_BYTES));
     unsent = unsent.substring(content.size());
+    if (unsent.isEmpty()) {
+      reservedWriteBytes = tailBytes;
+      resizeMemory();
+    }
     MoveStep.Copy.Builder copy =
         MoveStep.Copy.newBuilder()
             .setSequence(++sequence)
@@ -155,7 +175,9 @@ public final class SlotExport {
       }
       scriptsLeft = sink.size() >= targetBytes;
       while (sink.size() < targetBytes && !tail.isEmpty()) {
-        tailBytes -= bytesOf(tail.element());
+        long callBytes = bytesOf(tail.element());
+        tailBytes -= callBytes;
+        sink.ensureCapacity(Math.toIntExact(callBytes)); // or the end marker would double the array
         MoveRecords.call(tail.remove(), sink);
       }
     }
@@ -232,14 +254,20 @@ public final class SlotExport {
     }
     tail.add(call);
     tailBytes += bytesOf(call);
+    reservedWriteBytes += bytesOf(call);
     if (migratingKeys < keyIndexes.length) {
       fail("a script wrote to both migrating and non-migrating slots");
     } else if (destination == Databases.FIRST
         && SortPatterns.firstOption(scope, command, argv) != null) {
       fail("SORT may have read keys of non-migrating slots");
-    } else if (tailBytes > TAIL_BYTES) {
+    } else if (tailBytes > TAIL_BYTES || !resizeMemory()) {
       fail("the slots are written faster than they are copied");
     }
+  }
+
+  /** A write is copied when it is sent, and G1 may round its arguments up to twice their size. */
+  private boolean resizeMemory() {
+    return memory.resize(2 * reservedWriteBytes);
   }
 
   int pendingWrites() {
@@ -281,6 +309,9 @@ public final class SlotExport {
     if (failure == null) {
       failure = reason;
       tail.clear();
+      unsent = ByteString.EMPTY;
+      reservedWriteBytes = 0;
+      resizeMemory();
       walk.close();
       keys.close();
     }

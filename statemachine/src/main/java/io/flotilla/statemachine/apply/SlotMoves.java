@@ -60,6 +60,7 @@ public final class SlotMoves {
   private @Nullable SlotExport export;
   private boolean listeningForWrites;
   private Supplier<ChunkQueue> exportQueues = ChunkQueue.InMemory::new;
+  private SlotExport.Memory exportMemory = bytes -> true;
 
   SlotMoves(CommandExecutor executor, BlockingService blocking, ShardState state) {
     this.executor = executor;
@@ -293,7 +294,7 @@ public final class SlotMoves {
    */
   public SlotExport beginExport(long number, SlotSet slots) {
     endExport();
-    SlotExport started = new SlotExport(number, slots, state, exportQueues);
+    SlotExport started = new SlotExport(number, slots, state, exportQueues, exportMemory);
     export = started;
     updateListener();
     return started;
@@ -302,6 +303,11 @@ public final class SlotMoves {
   /** Sets the factory of the queues in which later exports buffer keys. */
   public void setExportQueues(Supplier<ChunkQueue> queues) {
     exportQueues = queues;
+  }
+
+  /** Sets the account of the writes that later exports buffer. */
+  public void setExportMemory(SlotExport.Memory memory) {
+    exportMemory = memory;
   }
 
   /** The number of writes that the export has yet to send. */

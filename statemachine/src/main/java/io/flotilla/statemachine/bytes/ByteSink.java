@@ -113,7 +113,8 @@ public final class ByteSink {
     size = newSize;
   }
 
-  private void ensureCapacity(int extraBytes) {
+  /** Makes room for this many further bytes. */
+  public void ensureCapacity(int extraBytes) {
     if (extraBytes > bytes.length - size) {
       grow(extraBytes);
     }
