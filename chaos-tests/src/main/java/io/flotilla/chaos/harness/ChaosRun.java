@@ -198,8 +198,9 @@ final class ChaosRun {
   private Cluster start() {
     if (plan.containers()) {
       boolean smallDisks = Faults.extras(plan.faults()).contains(NodeProcesses.Extra.SMALL_DISKS);
-      return NodeContainers.start(
-          directory, plan.nodes(), settings(), NodeAssertions.enable(environment, ""), smallDisks);
+      // Any JVM flags replace the image's default heap size.
+      Map<String, String> variables = NodeAssertions.enable(environment, "-XX:MaxRAMPercentage=60");
+      return NodeContainers.start(directory, plan.nodes(), settings(), variables, smallDisks);
     }
     boolean relayed = plan.faults().stream().anyMatch(Faults::needsNetwork);
     Set<NodeProcesses.Extra> extras = new HashSet<>(Faults.extras(plan.faults()));
