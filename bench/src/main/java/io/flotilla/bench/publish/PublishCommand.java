@@ -1,6 +1,7 @@
 package io.flotilla.bench.publish;
 
 import io.flotilla.bench.server.BenchException;
+import io.flotilla.bench.server.RedisPrograms;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -56,6 +57,7 @@ public final class PublishCommand implements Callable<Integer> {
     try {
       String json = Files.readString(file);
       Run run = Run.parse(json);
+      var unused = RedisPrograms.publishableVersion(run.machine("redis"));
       Map<String, String> files = render(run, root);
       files.put(fileOf(run.benchmark()), json);
       for (Map.Entry<String, String> each : files.entrySet()) {
