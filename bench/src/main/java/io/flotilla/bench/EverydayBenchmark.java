@@ -33,6 +33,8 @@ final class EverydayBenchmark implements Callable<Integer> {
   private static final EverydayMix MIX = new EverydayMix("", 4);
   private static final List<String> ROLES = List.of("leader", "follower");
   private static final int WARM_UP_PASSES = 3;
+  private static final List<String> WAIT = List.of("WAIT", "1", "0");
+  private static final List<String> WAITAOF = List.of("WAITAOF", "1", "1", "0");
 
   @Mixin private Options options = new Options();
   @Mixin private LoadFilter only = new LoadFilter();
@@ -153,7 +155,7 @@ final class EverydayBenchmark implements Callable<Integer> {
       OptionalDouble durable =
           row.isRead() || row.name().equals("PUBLISH")
               ? OptionalDouble.empty()
-              : OptionalDouble.of(redisRate(row, withWaitAof(row.load()), redisPort));
+              : OptionalDouble.of(durableRedisRate(row, redisPort));
       for (EverydaySeries series : round % 2 == 0 ? all : all.reversed()) {
         series.addRound(row, roundTime(), redis, durable);
       }
@@ -161,10 +163,23 @@ final class EverydayBenchmark implements Callable<Integer> {
     all.forEach(series -> series.print(row));
   }
 
-  /** Makes each request wait for the fsyncs of the master and one replica, as a quorum does. */
-  private static RepeatedRequest withWaitAof(RepeatedRequest load) {
+  /**
+   * Makes each request wait for the fsyncs of the master and one replica, as a quorum does.
+   *
+   * <p>A replica acknowledges a write before its fsync, and reports that fsync only when it is next
+   * asked, or after a second. A preceding WAIT makes the master ask twice, which is faster unless
+   * other clients ask often enough. The higher rate counts.
+   */
+  private double durableRedisRate(Row row, int port) throws IOException {
+    RepeatedRequest load = row.load();
+    return Math.max(
+        redisRate(row, append(load, WAITAOF), port),
+        redisRate(row, append(append(load, WAIT), WAITAOF), port));
+  }
+
+  private static RepeatedRequest append(RepeatedRequest load, List<String> command) {
     List<List<String>> commands = new ArrayList<>(load.commands());
-    commands.add(List.of("WAITAOF", "1", "1", "0"));
+    commands.add(command);
     return new RepeatedRequest(load.clients(), load.reconnects(), commands);
   }
 
