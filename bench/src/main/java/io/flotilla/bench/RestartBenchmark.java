@@ -12,6 +12,8 @@ import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.LocalTime;
+import java.time.ZoneId;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -107,14 +109,17 @@ final class RestartBenchmark implements Callable<Integer> {
     }
 
     void measure(ObjectNode row) {
+      printStep("loading the keys");
       errors += load(cluster.leaderOf(0)).fill().errorCount();
       compactLogs();
+      printStep("writing until the node starts a snapshot");
       long writes = 0;
       while (!isWritingSnapshot()) {
         writes += writeBurst();
       }
       ProcessHandle killed = cluster.process(node);
       row.put("logged_writes", writes);
+      printStep("killing the node after " + writes + " writes");
       row.put(
           "killed_seconds",
           downtimeSeconds(
@@ -125,12 +130,16 @@ final class RestartBenchmark implements Callable<Integer> {
                 cluster.up();
               }));
 
+      printStep("the node was ready after " + row.get("killed_seconds") + " s");
+
       compactLogs();
       long left = writes * 9 / 10;
+      printStep("writing " + left + " values");
       while (left > 0) {
         left -= writeBurst();
       }
       cluster.awaitHealthy();
+      printStep("restarting all nodes");
       row.put(
           "rolling_seconds",
           downtimeSeconds(cluster.process(node), () -> cluster.flotilla("restart", "--rolling")));
@@ -139,9 +148,15 @@ final class RestartBenchmark implements Callable<Integer> {
 
     /** The first request may only wait for a snapshot that has started earlier. */
     private void compactLogs() {
+      printStep("taking snapshots");
       cluster.awaitHealthy();
       cluster.snapshot();
       cluster.snapshot();
+    }
+
+    private void printStep(String step) {
+      System.out.printf(
+          "%tT %s: %s%n", LocalTime.now(ZoneId.systemDefault()), cluster.name(), step);
     }
 
     private long writeBurst() {
