@@ -126,8 +126,10 @@ final class ConsoleTest {
       await()
           .untilAsserted(() -> {
             assertThat(browser.texts("td .leader")).hasSize(4);
-            assertThat(cluster.flotilla("status").output().lines().limit(2))
-                .containsExactlyElementsOf(browser.texts(".verdict h2, .verdict p"));
+            // Warnings may follow, such as that of another test's Redis replica.
+            assertThat(browser.texts(".verdict h2, .verdict p"))
+                .startsWith(
+                    cluster.flotilla("status").output().lines().limit(2).toArray(String[]::new));
             assertThat(browser.texts(".problem"))
                 .contains("node n3 is unreachable")
                 .containsExactlyElementsOf(
