@@ -304,7 +304,7 @@ final class SlotMover {
         stepsWithoutProgress =
             before.writesBytes() < minBacklogBytes ? 0 : stepsWithoutProgress + 1;
         minBacklogBytes = Math.min(minBacklogBytes, before.writesBytes());
-      } else if (before.writesBytes() < BATCH_BYTES / 4) {
+      } else if (before.writesBytes() < before.maxWritesBytes() / 8) {
         source.sleep(
             Duration.ofMillis(
                 Math.clamp(source.nowMillis() - startMillis, 0, RETRY_DELAY.toMillis())));

@@ -14,9 +14,6 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
  * <p>Confined to the shard loop.
  */
 final class ReplicaReservations {
-  /** An export may buffer this much even if the pool is full, so that slots can leave the node. */
-  private static final long MIN_EXPORT_BYTES = 4 << 20;
-
   private final ShardStateMachine machine;
   private final BlockedRequests blocked;
   private final LocalShards node;
@@ -25,7 +22,7 @@ final class ReplicaReservations {
   private final Reservation locks;
   private final Reservation keptReplies;
   private final Reservation scripts;
-  private final Reservation exportedWrites;
+  private final ExportMemory export;
   private boolean closed;
 
   ReplicaReservations(ShardStateMachine machine, BlockedRequests blocked, LocalShards node) {
@@ -37,8 +34,8 @@ final class ReplicaReservations {
     this.locks = pool.open(MemoryUse.LOCKS);
     this.keptReplies = pool.open(MemoryUse.KEPT_REPLIES);
     this.scripts = pool.open(MemoryUse.SCRIPTS);
-    this.exportedWrites = pool.open(MemoryUse.SNAPSHOTS);
-    machine.moves().setExportMemory(this::resizeExport);
+    this.export = new ExportMemory(node.heap());
+    machine.moves().setExportMemory(export);
     machine.compileLibrariesWith(CompiledLibraries::of);
     machine.keptReplies().measureWith(ReplyParts::heapBytes);
   }
@@ -63,21 +60,9 @@ final class ReplicaReservations {
     scripts.set(closed ? 0 : machine.scriptBytes());
   }
 
-  private boolean resizeExport(long bytes) {
-    long moreBytes = bytes - exportedWrites.bytes();
-    boolean fits =
-        moreBytes <= 0
-            || bytes <= MIN_EXPORT_BYTES
-            || moreBytes <= pool.remainingBytes(MemoryUse.SNAPSHOTS);
-    if (fits && !closed) {
-      exportedWrites.set(bytes);
-    }
-    return fits;
-  }
-
   void close() {
     closed = true;
-    exportedWrites.close();
+    export.close();
     update();
   }
 }

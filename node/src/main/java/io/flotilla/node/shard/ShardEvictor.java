@@ -115,7 +115,7 @@ final class ShardEvictor implements ShardSize {
 
   /** A commit turns a reservation into data. In this order, other threads never miss both. */
   void measureData() {
-    setBytes(machine.bytes());
+    setBytes(machine.bytes() - machine.moves().awaitedBytes());
     reservedBytes = machine.transactions().reservedBytes();
   }
 

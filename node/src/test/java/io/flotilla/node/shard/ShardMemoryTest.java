@@ -105,9 +105,7 @@ final class ShardMemoryTest {
 
   @Test
   void exportReservesItsBufferedWritesOrFails() {
-    var begun = shard.replica.onLoop(machine -> machine.moves().beginExport(1, SlotSet.ALL));
-    settle();
-    SlotExport export = begun.join();
+    SlotExport export = beginExport();
     overwrite(4);
     assertThat(pool.reservedBytes(MemoryUse.SNAPSHOTS)).isGreaterThan(2L * MIB);
 
@@ -123,6 +121,33 @@ final class ShardMemoryTest {
     assertThat(client.replies).isEqualTo(24);
     assertThatThrownBy(() -> export.next(MIB)).hasMessageContaining("faster than they are copied");
     assertThat(pool.reservedBytes(MemoryUse.SNAPSHOTS)).isZero();
+  }
+
+  @Test
+  void exportBoundsTheDataThatOneStepCreates() {
+    SlotExport export = beginExport();
+    for (int i = 0; i < 6; i++) {
+      client.send(shard, Request.Kind.WRITE, "SETRANGE", "key" + i, "1000000", "x");
+      settle();
+    }
+    int steps = 0;
+    while (export.backlog().writesBytes() > 0) {
+      export.next(MIB);
+      steps++;
+    }
+    assertThat(steps).isEqualTo(3);
+
+    client.send(shard, Request.Kind.WRITE, "SETRANGE", "long", "2000000", "x");
+    settle();
+
+    assertThat(client.replies).isEqualTo(7);
+    assertThatThrownBy(() -> export.next(MIB)).hasMessageContaining("much more data");
+  }
+
+  private SlotExport beginExport() {
+    var begun = shard.replica.onLoop(machine -> machine.moves().beginExport(1, SlotSet.ALL));
+    settle();
+    return begun.join();
   }
 
   private void overwrite(int times) {

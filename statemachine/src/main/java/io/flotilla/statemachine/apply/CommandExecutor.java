@@ -83,6 +83,7 @@ final class CommandExecutor {
   private boolean repliesNeeded = true;
   private SubscriberCounts subscribers = SubscriberCounts.NONE;
   private WriteCallListener writeCallListener = WriteCallListener.NONE;
+  private long bytesBeforeWrite;
   private StateMachineObserver observer = StateMachineObserver.NONE;
 
   // The current item or read. None of these may carry over to the next, because replicas run
@@ -590,6 +591,7 @@ final class CommandExecutor {
   private Reply call(Body.Write write, byte[][] argv) {
     long randomSeed = random.state();
     long startedBefore = scriptsStarted;
+    beforeWrite();
     Reply reply = write.function().execute(context, new Arguments(argv));
     if (scriptsStarted == startedBefore) { // a script's writes were already reported individually
       written(context.nowMillis(), randomSeed, argv, reply);
@@ -657,6 +659,15 @@ final class CommandExecutor {
     entryUsage.charge(meter);
   }
 
+  /** Must precede each write that is reported. */
+  void beforeWrite() {
+    bytesBeforeWrite = listenedBytes();
+  }
+
+  private long listenedBytes() {
+    return writeCallListener.equals(WriteCallListener.NONE) ? 0 : databases.bytes();
+  }
+
   /** Reports a write that has run in a context of its own. */
   void replayed(Scope callScope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     scope(callScope);
@@ -667,7 +678,8 @@ final class CommandExecutor {
     if (state.archive.isOn() && !(reply instanceof Reply.Error)) {
       state.archive.written(argv[0], scope.database(), state.index, state.replicatedTimeMillis);
     }
-    writeCallListener.called(timeMillis, randomSeed, argv, reply);
+    writeCallListener.called(
+        timeMillis, randomSeed, argv, reply, listenedBytes() - bytesBeforeWrite);
   }
 
   // ---------------------------------------------------------------- within a script

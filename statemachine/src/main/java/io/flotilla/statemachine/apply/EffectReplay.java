@@ -59,6 +59,7 @@ final class EffectReplay {
       keyspace.removeIfDue(key.key());
       // The destination of a slot move repeats this lookup.
       byte[][] lookup = {Ascii.bytes("RENAMENX"), key.key(), key.key()};
+      executor.beforeWrite(); // A deletion stores nothing.
       executor.replayed(
           Scope.plain(key.database(), false), context.nowMillis(), 0, lookup, Reply.ONE);
     }
@@ -80,6 +81,7 @@ final class EffectReplay {
     Databases databases = state.databases();
     List<Operation.Event> events = call.events();
     databases.events(events == null ? executor.observer() : KeyspaceEventListener.NO_OP);
+    executor.beforeWrite();
     Reply reply = DirectCalls.run(context, command, call);
     databases.events(executor.observer());
     executor.changes().endCommand(command, call.database(), argv, reply instanceof Reply.Error);

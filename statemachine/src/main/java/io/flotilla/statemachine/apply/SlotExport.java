@@ -51,6 +51,9 @@ public final class SlotExport {
   /** Maximum size of the writes buffered for the destination. */
   private static final long TAIL_BYTES = 64 << 20;
 
+  /** A write is copied when it is sent, and G1 may round its arguments up to twice their size. */
+  private static final int COPIES = 2;
+
   private static final int ARGUMENT_OVERHEAD_BYTES = 32;
 
   private final long number;
@@ -59,7 +62,7 @@ public final class SlotExport {
   private final MoveRecordBuffer keys;
   private final DatabasesWalk walk;
   private final Memory memory;
-  private final Deque<Call> tail = new ArrayDeque<>();
+  private final Deque<Write> tail = new ArrayDeque<>();
   private final SortedSet<String> destinationScripts = new TreeSet<>();
   private ByteString unsent = ByteString.EMPTY;
   private boolean keysLeft = true;
@@ -82,14 +85,27 @@ public final class SlotExport {
     }
   }
 
-  /** Accounts for the writes that an export buffers. */
-  @FunctionalInterface
+  /** Accounts for the writes that an export buffers. By default, there are no limits. */
   public interface Memory {
+    /** The most that the export may hold now. */
+    default long maxBytes() {
+      return Long.MAX_VALUE;
+    }
+
+    /** Records how much the export holds. */
+    default void resize(long bytes) {}
+
     /**
-     * Returns whether the export may hold this much in all. It may always hold less than before.
+     * The most that one write may store beyond its arguments; a step stays below twice that. The
+     * destination's replicas expect a step to need little more memory than its own size.
      */
-    boolean resize(long bytes);
+    default long maxGrowthBytes() {
+      return Long.MAX_VALUE;
+    }
   }
+
+  /** A write, and the data that it stores beyond what its arguments account for. */
+  private record Write(Call call, long growthBytes) {}
 
   SlotExport(
       long number, SlotSet slots, ShardState state, Supplier<ChunkQueue> queues, Memory memory) {
@@ -174,11 +190,16 @@ public final class SlotExport {
         }
       }
       scriptsLeft = sink.size() >= targetBytes;
-      while (sink.size() < targetBytes && !tail.isEmpty()) {
-        long callBytes = bytesOf(tail.element());
+      long growthBytes = 0;
+      while (sink.size() < targetBytes
+          && growthBytes < memory.maxGrowthBytes()
+          && !tail.isEmpty()) {
+        Write write = tail.remove();
+        growthBytes += write.growthBytes();
+        long callBytes = bytesOf(write.call());
         tailBytes -= callBytes;
         sink.ensureCapacity(Math.toIntExact(callBytes)); // or the end marker would double the array
-        MoveRecords.call(tail.remove(), sink);
+        MoveRecords.call(write.call(), sink);
       }
     }
 
@@ -193,12 +214,16 @@ public final class SlotExport {
    *
    * @param hasKeys whether part of the initial copy or of a large record remains
    * @param writesBytes the size of the buffered writes
+   * @param maxWritesBytes the size above which the export would fail
    */
-  public record Backlog(boolean hasKeys, long writesBytes) {}
+  public record Backlog(boolean hasKeys, long writesBytes, long maxWritesBytes) {}
 
   /** Returns the data that remains to be sent. */
   public Backlog backlog() {
-    return new Backlog(failure != null || keysLeft || scriptsLeft || !unsent.isEmpty(), tailBytes);
+    return new Backlog(
+        failure != null || keysLeft || scriptsLeft || !unsent.isEmpty(),
+        tailBytes,
+        Math.min(TAIL_BYTES, memory.maxBytes() / COPIES));
   }
 
   private boolean isFrozen() {
@@ -206,9 +231,9 @@ public final class SlotExport {
   }
 
   /** Called after a write other than a flush or a script has run in this scope. */
-  void called(Command command, Scope scope, Call call, Reply reply) {
+  void called(Command command, Scope scope, Call call, Reply reply, long grownBytes) {
     if (!BulkLoadCommands.contains(command)) {
-      record(command, scope, call, reply);
+      record(command, scope, call, reply, grownBytes);
       return;
     }
     byte[][] argv =
@@ -219,11 +244,12 @@ public final class SlotExport {
           command,
           scope,
           new Call(call.database(), call.timeMillis(), call.randomSeed(), argv),
-          reply);
+          reply,
+          0);
     }
   }
 
-  private void record(Command command, Scope scope, Call call, Reply reply) {
+  private void record(Command command, Scope scope, Call call, Reply reply, long grownBytes) {
     byte[][] argv = call.argv();
     int[] keyIndexes = command.keyIndexes(argv);
     if (failure != null || keyIndexes == null) {
@@ -252,7 +278,8 @@ public final class SlotExport {
     if (migratingKeys == 0) {
       return;
     }
-    tail.add(call);
+    Write write = new Write(call, Math.max(0, grownBytes - COPIES * bytesOf(call)));
+    tail.add(write);
     tailBytes += bytesOf(call);
     reservedWriteBytes += bytesOf(call);
     if (migratingKeys < keyIndexes.length) {
@@ -260,14 +287,17 @@ public final class SlotExport {
     } else if (destination == Databases.FIRST
         && SortPatterns.firstOption(scope, command, argv) != null) {
       fail("SORT may have read keys of non-migrating slots");
-    } else if (tailBytes > TAIL_BYTES || !resizeMemory()) {
+    } else if (write.growthBytes() > memory.maxGrowthBytes()) {
+      fail("a write stored much more data than its arguments contain");
+    } else if (tailBytes > TAIL_BYTES || COPIES * reservedWriteBytes > memory.maxBytes()) {
       fail("the slots are written faster than they are copied");
+    } else {
+      resizeMemory();
     }
   }
 
-  /** A write is copied when it is sent, and G1 may round its arguments up to twice their size. */
-  private boolean resizeMemory() {
-    return memory.resize(2 * reservedWriteBytes);
+  private void resizeMemory() {
+    memory.resize(COPIES * reservedWriteBytes);
   }
 
   int pendingWrites() {
@@ -276,7 +306,10 @@ public final class SlotExport {
 
   void discardWritesAfter(int kept) {
     while (tail.size() > kept) {
-      tailBytes -= bytesOf(tail.removeLast());
+      long callBytes = bytesOf(tail.removeLast().call());
+      tailBytes -= callBytes;
+      reservedWriteBytes -= callBytes;
+      resizeMemory();
     }
   }
 

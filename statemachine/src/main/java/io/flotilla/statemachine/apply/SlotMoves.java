@@ -60,7 +60,8 @@ public final class SlotMoves {
   private @Nullable SlotExport export;
   private boolean listeningForWrites;
   private Supplier<ChunkQueue> exportQueues = ChunkQueue.InMemory::new;
-  private SlotExport.Memory exportMemory = bytes -> true;
+  private SlotExport.Memory exportMemory = new SlotExport.Memory() {};
+  private long awaitedBytes;
 
   SlotMoves(CommandExecutor executor, BlockingService blocking, ShardState state) {
     this.executor = executor;
@@ -70,6 +71,7 @@ public final class SlotMoves {
 
   /** Switches to this state. Also called when the settings change. */
   void rebind(ShardState newState) {
+    awaitedBytes = newState.equals(state) ? awaitedBytes : 0;
     state = newState;
     if (export != null) {
       export.fail("the shard's settings have changed");
@@ -156,13 +158,15 @@ public final class SlotMoves {
     EncodingLimits limits =
         ClusterSettings.encodingLimits(
             EntryCodec.settings(state.moving.current().getSettingsList()), state.featureLevel);
-    MoveRecords.read(
-        ByteSource.of(
-            state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID).concat(copy.getContent())),
-        databases,
-        state.version(),
-        call -> executor.replayMigratedWrite(call, limits),
-        state.scripts::add);
+    long moreAwaitedBytes =
+        MoveRecords.read(
+            ByteSource.of(
+                state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID).concat(copy.getContent())),
+            databases,
+            state.version(),
+            call -> executor.replayMigratedWrite(call, limits),
+            state.scripts::add);
+    awaitedBytes = Math.max(0, awaitedBytes + moreAwaitedBytes);
     if (copy.hasSealedAtMillis()) {
       databases.beginWrite(copy.getSealedAtMillis(), state.version());
       databases.expireAll(state.moving.slots());
@@ -226,6 +230,7 @@ public final class SlotMoves {
   /** Ends the migration and drops any keys that are still hidden. */
   private void end(long number) {
     databases().dropHidden();
+    awaitedBytes = 0;
     state.chunkedCommands.take(ChunkedCommands.MIGRATION_ID);
     state.moving.set(MoveState.newBuilder().setNumber(number));
   }
@@ -239,11 +244,13 @@ public final class SlotMoves {
     }
   }
 
-  private void called(long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
-    called(executor.scope(), timeMillis, randomSeed, argv, reply);
+  private void called(
+      long timeMillis, long randomSeed, byte[][] argv, Reply reply, long grownBytes) {
+    called(executor.scope(), timeMillis, randomSeed, argv, reply, grownBytes);
   }
 
-  private void called(Scope scope, long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
+  private void called(
+      Scope scope, long timeMillis, long randomSeed, byte[][] argv, Reply reply, long grownBytes) {
     Command command = executor.findInternal(argv);
     if (scope.database() != Databases.FIRST && command.coverage() == Coverage.DATABASE) {
       if (export != null && export.hasKeysOf(scope.database())) {
@@ -253,7 +260,11 @@ public final class SlotMoves {
       flushed();
     } else if (export != null && !command.runsScript()) {
       export.called(
-          command, scope, new Call(scope.database(), timeMillis, randomSeed, argv), reply);
+          command,
+          scope,
+          new Call(scope.database(), timeMillis, randomSeed, argv),
+          reply,
+          grownBytes);
     }
   }
 
@@ -283,7 +294,8 @@ public final class SlotMoves {
   }
 
   private void calledNow(int database, byte[]... argv) {
-    called(new Scope(database, Scope.Mode.PLAIN), state.replicatedTimeMillis, 0, argv, Reply.ONE);
+    called(
+        new Scope(database, Scope.Mode.PLAIN), state.replicatedTimeMillis, 0, argv, Reply.ONE, 0);
   }
 
   // ---------------------------------------------------------------- local to one replica
@@ -303,6 +315,11 @@ public final class SlotMoves {
   /** Sets the factory of the queues in which later exports buffer keys. */
   public void setExportQueues(Supplier<ChunkQueue> queues) {
     exportQueues = queues;
+  }
+
+  /** The bytes of arriving strings that count as data, but take no memory until they arrive. */
+  public long awaitedBytes() {
+    return awaitedBytes;
   }
 
   /** Sets the account of the writes that later exports buffer. */

@@ -10,7 +10,7 @@ import io.flotilla.statemachine.reply.Reply;
 @FunctionalInterface
 interface WriteCallListener {
   /** No-op listener. */
-  WriteCallListener NONE = (replicatedTimeMillis, randomSeed, argv, reply) -> {};
+  WriteCallListener NONE = (replicatedTimeMillis, randomSeed, argv, reply, grownBytes) -> {};
 
   /**
    * Called after a write command has run.
@@ -18,6 +18,8 @@ interface WriteCallListener {
    * @param replicatedTimeMillis the replicated clock when it ran
    * @param randomSeed the PRNG seed that reproduces its random choices
    * @param argv its arguments; must not be modified
+   * @param grownBytes how much it has added to the size of the data; negative if that has shrunk
    */
-  void called(long replicatedTimeMillis, long randomSeed, byte[][] argv, Reply reply);
+  void called(
+      long replicatedTimeMillis, long randomSeed, byte[][] argv, Reply reply, long grownBytes);
 }

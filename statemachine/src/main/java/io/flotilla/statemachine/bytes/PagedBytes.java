@@ -30,7 +30,10 @@ public final class PagedBytes {
   /** Provides the content of a new string. */
   @FunctionalInterface
   public interface PageSource {
-    /** Returns a new array with exactly these bytes. Called in the order of the offsets. */
+    /**
+     * Returns exactly these bytes in an array that never changes. Called in the order of the
+     * offsets.
+     */
     byte[] page(int offset, int length);
   }
 

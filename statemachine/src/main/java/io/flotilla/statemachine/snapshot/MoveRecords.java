@@ -76,20 +76,25 @@ public final class MoveRecords {
     sink.u8(END);
   }
 
-  /** Reads a sequence of records. Keys, which precede all calls, are stored with this version. */
-  public static void read(
+  /**
+   * Reads a sequence of records. Keys, which precede all calls, are stored with this version.
+   *
+   * @return the change in the bytes of large strings that are counted, but have yet to arrive
+   */
+  public static long read(
       ByteSource source,
       Databases into,
       long version,
       Consumer<Call> calls,
       BiConsumer<byte[], Boolean> scripts) {
+    long awaitedBytes = 0;
     for (int first = source.u8(); first != END; first = source.u8()) {
       int database = first == DATABASE ? KeyCodec.database(source) : Databases.FIRST;
       int kind = first == DATABASE ? source.u8() : first;
       switch (kind) {
         case KEY -> key(source, into.at(database), version);
         case ELEMENTS -> elements(source, into.at(database), version);
-        case STRING_PART -> stringPart(source, into.at(database), version);
+        case STRING_PART -> awaitedBytes += stringPart(source, into.at(database), version);
         case CALL ->
             calls.accept(new Call(database, source.signed(), source.u64(), arguments(source)));
         case SCRIPT, LOADED_SCRIPT -> scripts.accept(source.block(), kind == LOADED_SCRIPT);
@@ -98,6 +103,7 @@ public final class MoveRecords {
                 "record has unknown kind " + kind + " in slot migration data");
       }
     }
+    return awaitedBytes;
   }
 
   private static void key(ByteSource source, Keyspace into, long version) {
@@ -118,7 +124,7 @@ public final class MoveRecords {
   }
 
   /** Writes into the string's final pages, so that the destination never holds it twice. */
-  private static void stringPart(ByteSource source, Keyspace into, long version) {
+  private static long stringPart(ByteSource source, Keyspace into, long version) {
     byte[] key = source.block();
     long expiresAt = source.varint() + Expirable.NEVER;
     StringValue encoding = (StringValue) ValueCodec.empty(source.u8(), into.hash());
@@ -129,6 +135,7 @@ public final class MoveRecords {
     string.write(offset, part);
     boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
     into.restore(key, becomesBare ? string.asBare() : string, expiresAt, version);
+    return (offset == 0 ? length : 0) - part.length;
   }
 
   /**

@@ -62,7 +62,8 @@ final class ScriptsTest {
           }
         });
 
-    fresh.writeCallListener((time, seed, argv, reply) -> writeCalls.add(Ascii.text(argv[0])));
+    fresh.writeCallListener(
+        (time, seed, argv, reply, grownBytes) -> writeCalls.add(Ascii.text(argv[0])));
     return fresh;
   }
 

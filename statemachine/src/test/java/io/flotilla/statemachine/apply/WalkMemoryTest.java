@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.within;
 
 import com.sun.management.ThreadMXBean;
 import io.flotilla.proto.log.MoveStep;
@@ -143,13 +144,18 @@ final class WalkMemoryTest {
     destination.apply(new LogEntry.Move(0, export.openStep()));
     ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
 
+    long arrivedBytes = 0;
     while (export.backlog().hasKeys()) {
-      LogEntry step = new LogEntry.Move(0, export.next(VALUE_BYTES));
+      LogEntry.Move step = new LogEntry.Move(0, export.next(VALUE_BYTES));
       long before = threads.getCurrentThreadAllocatedBytes();
       destination.apply(step);
       assertThat(threads.getCurrentThreadAllocatedBytes() - before).isLessThan(10_000_000);
+      arrivedBytes += step.step().getCopy().getContent().size();
+      assertThat(destination.machine.bytes() - destination.machine.moves().awaitedBytes())
+          .isCloseTo(arrivedBytes, within(1_000_000L));
     }
 
+    assertThat(destination.machine.moves().awaitedBytes()).isZero();
     assertThat(destination.machine.moves().bytesOf(MOVING)).isGreaterThan(30_000_000);
   }
 

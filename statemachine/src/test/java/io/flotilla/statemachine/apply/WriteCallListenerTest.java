@@ -38,7 +38,7 @@ final class WriteCallListenerTest {
     replayer = new CommandExecutor(TABLE, copy);
     shard
         .machine()
-        .writeCallListener((replicatedTimeMillis, randomSeed, argv, reply) -> {
+        .writeCallListener((replicatedTimeMillis, randomSeed, argv, reply, grownBytes) -> {
           reported.add(Ascii.text(argv[0]));
           copy.replicatedTimeMillis = replicatedTimeMillis;
           copy.databases().at(Databases.FIRST).beginWrite(replicatedTimeMillis, 1);
