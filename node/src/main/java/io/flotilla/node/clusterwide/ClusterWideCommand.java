@@ -1,5 +1,8 @@
 package io.flotilla.node.clusterwide;
 
+import io.flotilla.node.heap.HeapSize;
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
@@ -13,13 +16,15 @@ import java.util.Queue;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import java.util.function.Supplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
  * Runs a command that waits for other nodes on a virtual thread. The connection processes no
- * further requests meanwhile, so a call pipelined after a load sees what was loaded, and there are
- * never more threads than clients.
+ * further requests meanwhile, so a call pipelined after a load sees what was loaded, and a client
+ * has at most one thread. A command that outlives its connection keeps a reservation.
  *
  * @param target {@code SHARDS} if a shard executes the command instead when it is in a transaction,
  *     otherwise {@code NODE}
@@ -48,18 +53,27 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
   public void start(Session session, byte[][] argv, ReplyCallback callback) {
     session
         .feature(TaskQueue.class, TaskQueue::new)
-        .add(new Task(() -> computeReply(argv), callback));
+        .add(new Task(() -> computeReply(argv), argv, callback));
   }
 
-  private record Task(Supplier<Reply> work, ReplyCallback callback) {}
+  @SuppressWarnings("ArrayRecordComponent") // never compared
+  private record Task(Supplier<Reply> work, byte[][] argv, ReplyCallback callback) {
+    long heapBytes() {
+      return Stream.of(argv).mapToLong(each -> HeapSize.ofArray(each.length) + Long.BYTES).sum();
+    }
+  }
 
   /**
    * Runs one connection's tasks sequentially; a transaction may queue several. Confined to the
    * connection's event loop.
    */
   private static final class TaskQueue implements SessionFeature {
+    /** A parked thread, and the closed connection that it refers to. */
+    private static final long THREAD_BYTES = 8 << 10;
+
     private final Session session;
     private final Queue<Task> pending = new ArrayDeque<>();
+    private @Nullable Reservation afterClose;
 
     TaskQueue(Session session) {
       this.session = session;
@@ -70,6 +84,14 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
       if (pending.size() == 1) {
         session.hold(true);
         start(task);
+      }
+    }
+
+    @Override
+    public void closed() {
+      if (!pending.isEmpty()) {
+        afterClose = session.context().pool().open(MemoryUse.LARGE_REQUESTS);
+        afterClose.add(THREAD_BYTES + pending.stream().mapToLong(Task::heapBytes).sum());
       }
     }
 
@@ -86,6 +108,9 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
       Task done = pending.remove();
       if (pending.isEmpty()) {
         session.hold(false);
+        if (afterClose != null) {
+          afterClose.close();
+        }
       } else {
         start(pending.element());
       }

@@ -311,6 +311,9 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
     output().discard();
     admission.close();
     handler().closed();
+    if (!pumping) {
+      decoder.discard(); // A command in progress may refer to this connection for seconds.
+    }
   }
 
   // Backpressure.
@@ -354,6 +357,7 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       pumping = false;
     }
     if (state == State.CLOSED) {
+      decoder.discard();
       return;
     }
     decoder.releaseInput();

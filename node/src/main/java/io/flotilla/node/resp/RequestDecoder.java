@@ -248,6 +248,13 @@ public final class RequestDecoder {
     heapBytes = 0;
   }
 
+  /** Releases all buffered input. The decoder must not be used again. */
+  void discard() {
+    drop(ConnectionHandler.Drop.OVERLOADED);
+    at = end;
+    releaseInput();
+  }
+
   /** The reason for the last {@link #DROPPED} returned by {@link #next}. */
   ConnectionHandler.Drop dropReason() {
     return lastDrop;
