@@ -42,9 +42,10 @@ final class PendingParts {
     Reservation memory = attempt.memory();
     memory.add(2L * body.size());
     Duration timeout = Duration.ofNanos(attempt.remainingNanos() + GRACE_NANOS);
+    SearchCalls caller = calls; // The task must not refer to the other parts: it may outlive them.
     FutureTask<Part> part =
         new FutureTask<>(() -> {
-          Reply reply = calls.call(callee.node, service, body, timeout, memory);
+          Reply reply = caller.call(callee.node, service, body, timeout, memory);
           memory.add(-2L * body.size());
           return Part.of(reply);
         });

@@ -15,6 +15,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
 
 /** Limits the rows, groups and cursors of all searches on a node. Thread-safe. */
 final class ResultMemory {
@@ -146,6 +147,7 @@ final class ResultMemory {
     private final io.flotilla.node.heap.Reservation held = pool.open(MemoryUse.SEARCH);
     private long neededBytes;
     private long ofCursorBytes;
+    private long pinnedBytes;
     private boolean closed;
     private volatile boolean givesWay;
 
@@ -182,6 +184,23 @@ final class ResultMemory {
       }
     }
 
+    /** Runs work that holds these added bytes until it ends, even if this closes meanwhile. */
+    <T> T pinning(long bytes, Supplier<T> work) {
+      pin(bytes);
+      try {
+        return work.get();
+      } finally {
+        pin(-bytes);
+      }
+    }
+
+    private synchronized void pin(long bytes) {
+      pinnedBytes += bytes;
+      if (closed) {
+        held.set(pinnedBytes);
+      }
+    }
+
     /** Changes its size. */
     synchronized void resize(long bytes) {
       add(bytes - neededBytes);
@@ -196,7 +215,7 @@ final class ResultMemory {
       closed = true;
       cursorBytes.addAndGet(-ofCursorBytes);
       ofCursorBytes = 0;
-      held.close();
+      held.set(pinnedBytes);
     }
   }
 }

@@ -204,8 +204,16 @@ final class SearchCalls {
     ByteBuffer header = ByteBuffer.wrap(first);
     byte[] transfer = PeerQueries.element(header.getLong());
     int length = header.getInt();
-    reservation.await(length + header.getLong(), memoryWait);
-    ByteBuffer encoded = ByteBuffer.allocate(length).put(header);
+    long bytes = length + header.getLong();
+    reservation.await(bytes, memoryWait);
+    // A transfer continues after its query has ended, so that the sender releases its memory.
+    Reply reply = reservation.pinning(bytes, () -> fetch(node, transfer, header, length));
+    reservation.add(-length);
+    return reply;
+  }
+
+  private Reply fetch(NodeId node, byte[] transfer, ByteBuffer firstChunk, int length) {
+    ByteBuffer encoded = ByteBuffer.allocate(length).put(firstChunk);
     while (encoded.hasRemaining()) {
       Semaphore fetches =
           fetchesByNode.computeIfAbsent(node, absent -> new Semaphore(MAX_FETCHES_PER_NODE, true));
@@ -216,10 +224,7 @@ final class SearchCalls {
         fetches.release();
       }
     }
-    Reply reply =
-        Computation.call(length, () -> ReplyCodec.decode(new ByteSource(encoded.array())));
-    reservation.add(-length);
-    return reply;
+    return Computation.call(length, () -> ReplyCodec.decode(new ByteSource(encoded.array())));
   }
 
   private byte[] send(NodeId node, PeerCalls.Subject subject, byte[] body, Duration timeout) {

@@ -12,7 +12,8 @@ import org.junit.jupiter.api.Test;
 final class SearchCallsTest {
   private static final NodeId NODE = new NodeId("f".repeat(40));
 
-  private final ResultMemory memory = new ResultMemory(new MemoryPool(16 << 20));
+  private final MemoryPool pool = new MemoryPool(16 << 20);
+  private final ResultMemory memory = new ResultMemory(pool);
   private final SearchCalls calls = new SearchCalls(NODE, memory, new HeldViews(memory, () -> 0));
 
   @Test
@@ -20,6 +21,23 @@ final class SearchCallsTest {
     calls.cancel(NODE, 7);
     assertThat(startsCancelled(8)).isFalse();
     assertThat(startsCancelled(7)).isTrue();
+  }
+
+  @Test
+  void transferThatOutlivesItsQueryKeepsItsPartOfTheReservation() {
+    ResultMemory.Reservation query = memory.new Reservation();
+    query.add(300_000);
+
+    long afterQuery =
+        query.pinning(
+            100_000,
+            () -> {
+              query.close();
+              return pool.reservedBytes();
+            });
+
+    assertThat(afterQuery).isEqualTo(100_000);
+    assertThat(pool.reservedBytes()).isZero();
   }
 
   private boolean startsCancelled(long id) {
