@@ -135,7 +135,7 @@ public final class MoveRecords {
     string.write(offset, part);
     boolean becomesBare = offset + part.length == length && !encoding.isChangedInPlace();
     into.restore(key, becomesBare ? string.asBare() : string, expiresAt, version);
-    return (offset == 0 ? length : 0) - part.length;
+    return (offset == 0 ? length : 0L) - part.length;
   }
 
   /**
