@@ -8,7 +8,8 @@ release_parts() {
   local run
   cat <<'END'
 soak-large-requests 15 soak LargeRequestsTest,AmplificationTest,!AmplificationTest#noCommand*
-soak-memory 35 soak MemoryRuleTest -Dmemory.minutes=30
+soak-memory 35 soak MemoryRuleTest#drawnEpisode* -Dmemory.minutes=30
+soak-memory-uses 20 soak MemoryRuleTest,!MemoryRuleTest#drawnEpisode*
 soak-amplification-shards 15 amplification noCommandAcrossShardsCrashesNode
 soak-amplification-plain 15 amplification noCommandAtAllPlainPortsCrashesNode
 soak-amplification-cluster 15 amplification noCommandCrashesNode
