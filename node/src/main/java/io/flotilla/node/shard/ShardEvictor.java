@@ -232,7 +232,7 @@ final class ShardEvictor implements ShardSize {
     // A reply or a snapshot can hold one old array while the string moves to yet another.
     // A string that is arriving or leaving needs the same space as soon as it is served.
     copyBytes = 2 * Math.max(machine.largestMutableStringBytes(), moves.largestHiddenStringBytes());
-    servedBytes = hidden.isEmpty() ? bytes : bytes - moves.bytesOf(hidden);
+    servedBytes = hidden.isEmpty() ? bytes : machine.bytes() - moves.bytesOf(hidden);
     if (!departed.isEmpty()) {
       departed
           .keySet()
