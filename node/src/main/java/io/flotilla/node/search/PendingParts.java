@@ -45,7 +45,9 @@ final class PendingParts {
     SearchCalls caller = calls; // The task must not refer to the other parts: it may outlive them.
     FutureTask<Part> part =
         new FutureTask<>(() -> {
-          Reply reply = caller.call(callee.node, service, body, timeout, memory);
+          Reply reply =
+              memory.pinning(
+                  2L * body.size(), () -> caller.call(callee.node, service, body, timeout, memory));
           memory.add(-2L * body.size());
           return Part.of(reply);
         });

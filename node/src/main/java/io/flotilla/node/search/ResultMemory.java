@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /** Limits the rows, groups and cursors of all searches on a node. Thread-safe. */
 final class ResultMemory {
@@ -185,7 +186,7 @@ final class ResultMemory {
     }
 
     /** Runs work that holds these added bytes until it ends, even if this closes meanwhile. */
-    <T> T pinning(long bytes, Supplier<T> work) {
+    <T extends @Nullable Object> T pinning(long bytes, Supplier<T> work) {
       pin(bytes);
       try {
         return work.get();
