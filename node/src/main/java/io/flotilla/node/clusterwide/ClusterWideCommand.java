@@ -1,8 +1,6 @@
 package io.flotilla.node.clusterwide;
 
 import io.flotilla.node.heap.HeapSize;
-import io.flotilla.node.heap.MemoryUse;
-import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
@@ -17,7 +15,6 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -68,15 +65,13 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
    * connection's event loop.
    */
   private static final class TaskQueue implements SessionFeature {
-    /** A parked thread, and the closed connection that it refers to. */
-    private static final long THREAD_BYTES = 8 << 10;
-
     private final Session session;
     private final Queue<Task> pending = new ArrayDeque<>();
-    private @Nullable Reservation afterClose;
+    private final UnfinishedWork work;
 
     TaskQueue(Session session) {
       this.session = session;
+      this.work = new UnfinishedWork(session);
     }
 
     void add(Task task) {
@@ -89,13 +84,11 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
 
     @Override
     public void closed() {
-      if (!pending.isEmpty()) {
-        afterClose = session.context().pool().open(MemoryUse.LARGE_REQUESTS);
-        afterClose.add(THREAD_BYTES + pending.stream().mapToLong(Task::heapBytes).sum());
-      }
+      work.update();
     }
 
     private void start(Task task) {
+      work.started(task.heapBytes());
       Thread.ofVirtual()
           .name("cluster-wide-command")
           .start(() -> {
@@ -106,11 +99,9 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
 
     private void finish(Reply reply) {
       Task done = pending.remove();
+      work.finished();
       if (pending.isEmpty()) {
         session.hold(false);
-        if (afterClose != null) {
-          afterClose.close();
-        }
       } else {
         start(pending.element());
       }

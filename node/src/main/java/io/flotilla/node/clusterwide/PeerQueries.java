@@ -279,10 +279,14 @@ public final class PeerQueries {
     try {
       CompletableFuture<List<byte[]>> own = answerHere(session, query, argv);
       answers.add(own.thenApply(Optional::of));
+      long answerBytes = 0;
       if (own.state() == Future.State.SUCCESS) {
-        callback.holdsReplyBytes(
-            encodedBytes(own.resultNow()) * (1 + otherNodes(session.context()).size()));
+        answerBytes = encodedBytes(own.resultNow()) * (1 + otherNodes(session.context()).size());
+        callback.holdsReplyBytes(answerBytes);
       }
+      session
+          .feature(QueryQueue.class, QueryQueue::new)
+          .holds(2 * encodedBytes(Arrays.asList(argv)) + answerBytes);
     } catch (CommandException e) {
       return CompletableFuture.failedFuture(e);
     }

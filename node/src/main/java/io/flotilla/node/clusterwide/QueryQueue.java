@@ -29,12 +29,24 @@ final class QueryQueue implements SessionFeature {
 
   private final Session session;
   private final Queue<Task> pending = new ArrayDeque<>();
+  private final UnfinishedWork work;
 
   /** The size of the answers since the queue was last empty. */
   private long answerBytes;
 
   QueryQueue(Session session) {
     this.session = session;
+    this.work = new UnfinishedWork(session);
+  }
+
+  /** Records the heap that the running query holds until the other nodes have answered. */
+  void holds(long bytes) {
+    work.started(bytes);
+  }
+
+  @Override
+  public void closed() {
+    work.update();
   }
 
   /** Queues a query, which {@code answers} starts. */
@@ -79,6 +91,7 @@ final class QueryQueue implements SessionFeature {
 
   private void finish(Reply reply) {
     Task done = pending.remove();
+    work.finished();
     if (pending.isEmpty()) {
       session.hold(false);
     } else {

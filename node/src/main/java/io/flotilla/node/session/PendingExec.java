@@ -132,8 +132,9 @@ final class PendingExec {
   private void run() {
     boolean finished = runPass();
     if (finished) {
-      pendingExecs.remove().releaseMemory();
-    } else {
+      pendingExecs.remove();
+    }
+    if (!finished || running > 0) {
       holdMemory();
     }
     SessionPauseReasons waits = session.waits();
@@ -320,6 +321,7 @@ final class PendingExec {
   }
 
   private void finish(Reply reply) {
+    releaseMemory();
     if (changesSession) {
       exec.replyStarted();
       session.transactionEnded();

@@ -12,6 +12,8 @@ import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * The cost of a command that the node executes itself is a bounded multiple of its request size.
@@ -110,6 +112,35 @@ final class NodeCommandLimitsTest {
     node.heap.pool().open(MemoryUse.REQUESTS).add(node.heap.heapBytes());
 
     assertThat(client.call("EXEC")).startsWith("[OK, OK");
+  }
+
+  @ParameterizedTest
+  @ValueSource(booleans = {false, true})
+  void commandThatOutlivesItsConnectionKeepsItsMemory(boolean inTransaction) {
+    CompletableFuture<Boolean> started = new CompletableFuture<>();
+    CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+    node.cluster.proposer =
+        entry -> {
+          started.complete(true);
+          resumed.join();
+          return node.cluster.commit(entry);
+        };
+    String text = "x".repeat(30_000);
+    if (inTransaction) {
+      client.pipeline("MULTI", "ECHO " + text, "ACL SETUSER app", "EXEC");
+    } else {
+      client.pipeline("ACL SETUSER app >" + text);
+    }
+    await().until(started::isDone);
+
+    try (RespClient other = node.connect()) {
+      other.expect("CLIENT KILL TYPE normal", "1");
+    }
+    await().until(() -> node.context.clients().count() == 0);
+
+    assertThat(node.context.requestMemory().heldBytes()).isGreaterThan(30_000);
+    resumed.complete(true);
+    await().until(() -> node.context.requestMemory().heldBytes() == 0);
   }
 
   @Test
