@@ -19,7 +19,7 @@ final class ReplyFlowControl {
   /**
    * Smaller replies are not counted: they use about as much memory as their requests, which are.
    */
-  private static final long COUNTED_FROM_BYTES = 512;
+  static final long COUNTED_FROM_BYTES = 512;
 
   /** A task, and the request that it continues with if that is known. */
   private record Waiter(@Nullable ShardRequest next, Runnable task) {}
