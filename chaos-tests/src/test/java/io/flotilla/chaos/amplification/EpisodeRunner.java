@@ -9,6 +9,7 @@ import io.flotilla.chaos.amplification.MemoryEpisode.Phase;
 import io.flotilla.testing.TestTimeouts;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetSocketAddress;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -17,6 +18,7 @@ import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.concurrent.ConcurrentHashMap;
@@ -346,7 +348,13 @@ final class EpisodeRunner {
     return Duration.ofNanos(System.nanoTime() - startNanos).toSeconds();
   }
 
-  private RespSocket connect(int node) throws IOException {
-    return new RespSocket(cluster.plainPorts().get(node).getPort(), TestTimeouts.WAIT);
+  /** A node that has restarted opens its plain port only after it has replayed its logs. */
+  private RespSocket connect(int node) {
+    int port = cluster.plainPorts().get(node).getPort();
+    return await("the plain port is open")
+        .atMost(TestTimeouts.WAIT)
+        .pollDelay(Duration.ZERO)
+        .ignoreException(ConnectException.class)
+        .until(() -> new RespSocket(port, TestTimeouts.WAIT), Objects::nonNull);
   }
 }
