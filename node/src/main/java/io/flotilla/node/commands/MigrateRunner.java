@@ -26,10 +26,15 @@ import org.jspecify.annotations.Nullable;
  */
 record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
   private static final Reply NO_KEY = new Reply.Simple("NOKEY");
+  private static final Reply NO_MEMORY =
+      Reply.error("OOM the keys of MIGRATE do not fit in the node's request memory");
   private static final Reply NO_MOVE =
       Reply.error(
           "ERR MIGRATE is not supported on Flotilla without COPY: neither server could guarantee a key in"
               + " transit; use COPY, or DUMP and RESTORE, then remove it");
+
+  /** The objects of a key's DUMP, PTTL and RESTORE commands. */
+  private static final long KEY_OVERHEAD_BYTES = 256;
 
   /** Ends a client's transfer when it disconnects. */
   private static final class Transfer implements SessionFeature {
@@ -68,6 +73,8 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
           Reply.error("ERR MIGRATE COPY would send the keys without TLS; use DUMP and RESTORE"));
     } else if (options.keys().isEmpty()) {
       callback.complete(NO_KEY);
+    } else if (!request.tryHoldHeap(options.keys().size() * KEY_OVERHEAD_BYTES)) {
+      callback.complete(NO_MEMORY);
     } else {
       copy(session, request, options);
     }
@@ -117,7 +124,7 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
     MemoryPool pool = session.context().pool();
     if (memory.heldBytes() + bytes > memory.maxBytes()
         || pool.reservedBytes() + bytes > pool.maxTotalBytes()) {
-      done.accept(Reply.error("OOM the keys of MIGRATE do not fit in the node's request memory"));
+      done.accept(NO_MEMORY);
       return;
     }
     memory.add(bytes);

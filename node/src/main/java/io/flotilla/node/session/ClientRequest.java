@@ -60,6 +60,9 @@ public final class ClientRequest implements ReplyCallback {
   /** The heap that it occupies beyond its cost, as reported to its connection. */
   private long extraHeapBytes;
 
+  /** Whether it has started work that continues, and completes it, even after a close. */
+  private boolean outlivesConnection;
+
   private boolean cached;
 
   /** Whether it is a script that goes to its shard although memory is over the limit. */
@@ -207,6 +210,22 @@ public final class ClientRequest implements ReplyCallback {
     session.connection().addHeap(bytes);
   }
 
+  /** Like {@link #holdHeap}, if the node has that memory now. */
+  public boolean tryHoldHeap(long bytes) {
+    boolean fits = session.connection().tryReserve(bytes);
+    holdHeap(fits ? bytes : 0);
+    return fits;
+  }
+
+  /** Keeps it and its partial reply charged until it completes; see {@link ReplyFlowControl}. */
+  void outliveConnection() {
+    outlivesConnection = true;
+  }
+
+  boolean outlivesConnection() {
+    return outlivesConnection && reply == null;
+  }
+
   /** Its cost and the heap that it holds beyond that. */
   long heapBytes() {
     return cost() + extraHeapBytes;
@@ -323,6 +342,9 @@ public final class ClientRequest implements ReplyCallback {
       throw new IllegalStateException("request completed twice");
     }
     reply = value;
+    if (outlivesConnection && session.isClosed()) {
+      session.flow().completedAfterClose(this);
+    }
   }
 
   /** The reply; null while it is pending. */

@@ -376,10 +376,11 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   void close() {
-    parked.close();
     crossSlot.close();
     for (ClientRequest request : session.replyQueue().requests()) {
-      abandonedBytes += request.reply() == null ? request.heapBytes() : 0;
+      if (request.reply() == null && !request.outlivesConnection()) {
+        abandonedBytes += request.heapBytes();
+      }
     }
     context.requestMemory().add(abandonedBytes);
     releaseIfDrained();

@@ -105,6 +105,10 @@ final class ParkedRequests {
       complete(request, known);
       return;
     }
+    if (session.isClosed()) {
+      complete(request, otherwise);
+      return;
+    }
     if (!shardOf(request, context.router().table()).id().equals(request.shard.id())) {
       firstRejected.remove(request);
     }
@@ -301,10 +305,11 @@ final class ParkedRequests {
     }
   }
 
-  /** Called when the connection has closed. Parked requests will not run. */
+  /** Called when the connection has closed. Parked requests fail without running. */
   void close() {
     session.context().parked().addAndGet(-waiting.size());
+    List<Parked> failed = waiting;
     waiting = new ArrayList<>();
-    firstRejected.clear();
+    failed.forEach(each -> complete(each.request, ErrorReplies.of(each.cause)));
   }
 }

@@ -1,6 +1,5 @@
 package io.flotilla.node.session;
 
-import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.CommandTime;
 import io.flotilla.statemachine.acl.Denial;
@@ -61,9 +60,6 @@ final class PendingExec {
   /** The permissions that the commands were checked against. */
   private final Permissions checkedPermissions;
 
-  /** The bytes added to the node's request memory while it waits for another pass. */
-  private long heldBytes;
-
   PendingExec(
       Session session,
       Queue<PendingExec> pendingExecs,
@@ -76,6 +72,7 @@ final class PendingExec {
     this.pendingExecs = pendingExecs;
     this.checkedPermissions = session.permissions();
     this.exec = exec;
+    exec.outliveConnection();
     this.database = exec.database();
     this.commands = commands;
     this.access = access;
@@ -113,8 +110,6 @@ final class PendingExec {
     pendingExecs.add(this);
     if (pendingExecs.size() == 1) {
       run();
-    } else {
-      holdMemory();
     }
   }
 
@@ -133,9 +128,6 @@ final class PendingExec {
     boolean finished = runPass();
     if (finished) {
       pendingExecs.remove();
-    }
-    if (!finished || running > 0) {
-      holdMemory();
     }
     SessionPauseReasons waits = session.waits();
     boolean resumes = pendingExecs.isEmpty() && waits.has(Reason.EXECUTING);
@@ -220,22 +212,6 @@ final class PendingExec {
             || entry.command().fullName().equals("info"));
   }
 
-  /** Charges its commands to the node, not the connection, because it outlives a close. */
-  private void holdMemory() {
-    if (heldBytes == 0) {
-      for (ClientRequest each : commands) {
-        heldBytes += each.cost() + RequestMemoryLimit.REQUEST_OVERHEAD_BYTES;
-      }
-      context.requestMemory().add(heldBytes);
-    }
-  }
-
-  private void releaseMemory() {
-    if (heldBytes > 0) {
-      context.requestMemory().add(-heldBytes);
-    }
-  }
-
   /** A fast command's reply is no larger than its request, so it is not limited. */
   private void runOnNode(int at, ClientRequest command, @Nullable Reply fromShard) {
     boolean limited = !command.entry().command().has(CommandFlag.FAST);
@@ -247,7 +223,11 @@ final class PendingExec {
     nodeReplyBytes += limited ? AWAITED_REPLY_BYTES : 0;
     NodeCommand.ReplyCallback callback =
         reply -> {
-          nodeReplyBytes += limited ? ReplySize.of(reply) - AWAITED_REPLY_BYTES : 0;
+          if (limited) {
+            long bytes = ReplySize.of(reply);
+            nodeReplyBytes += bytes - AWAITED_REPLY_BYTES;
+            session.flow().hold(exec, bytes);
+          }
           onAwaitedReply(at, reply);
         };
     if (command.entry().command().fullName().equals("client|pause")) {
@@ -321,7 +301,6 @@ final class PendingExec {
   }
 
   private void finish(Reply reply) {
-    releaseMemory();
     if (changesSession) {
       exec.replyStarted();
       session.transactionEnded();

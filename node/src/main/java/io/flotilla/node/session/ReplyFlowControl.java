@@ -6,12 +6,17 @@ import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Flow control between a connection and its shards: reports whether there is capacity for another
  * reply, and resumes the shards' work when there is.
+ *
+ * <p>A request that {@linkplain ClientRequest#outliveConnection outlives the connection} stays
+ * charged to the node, with the parts of its reply, until it completes.
  *
  * <p>Confined to the connection's loop unless a method states otherwise.
  */
@@ -19,7 +24,7 @@ final class ReplyFlowControl {
   /**
    * Smaller replies are not counted: they use about as much memory as their requests, which are.
    */
-  static final long COUNTED_FROM_BYTES = 512;
+  private static final long COUNTED_FROM_BYTES = 512;
 
   /** A task, and the request that it continues with if that is known. */
   private record Waiter(@Nullable ShardRequest next, Runnable task) {}
@@ -33,6 +38,9 @@ final class ReplyFlowControl {
   private volatile long firstBytes;
   private volatile long otherBytes;
   private volatile boolean closed;
+
+  /** The requests that run after the close, with their charges. Guarded by the lock. */
+  private Map<ClientRequest, Long> abandoned = Map.of();
 
   ReplyFlowControl(Session session) {
     this.session = session;
@@ -100,6 +108,10 @@ final class ReplyFlowControl {
   @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
   private synchronized void add(ClientRequest request, long deltaBytes) {
     if (closed) {
+      if (abandoned.containsKey(request)) {
+        request.pendingBytes(request.pendingBytes() + deltaBytes);
+        node.addPending(false, deltaBytes);
+      }
       return;
     }
     request.pendingBytes(request.pendingBytes() + deltaBytes);
@@ -163,15 +175,31 @@ final class ReplyFlowControl {
     return next.fits(capacity(next.clientRequest()));
   }
 
-  /** Called when the connection has closed. */
-  void close() {
+  /** Called when the connection has closed, with the requests whose replies were not written. */
+  void close(List<ClientRequest> unanswered) {
     synchronized (this) {
       closed = true;
+      abandoned = new HashMap<>();
+      for (ClientRequest request : unanswered) {
+        if (request.outlivesConnection()) {
+          abandoned.put(request, request.heapBytes());
+          session.context().requestMemory().add(request.heapBytes());
+          node.addPending(false, request.pendingBytes());
+        }
+      }
       node.addPending(true, -firstBytes);
       node.addPending(false, -otherBytes);
       firstBytes = 0;
       otherBytes = 0;
     }
     wake(false);
+  }
+
+  synchronized void completedAfterClose(ClientRequest request) {
+    Long bytes = abandoned.isEmpty() ? null : abandoned.remove(request);
+    if (bytes != null) {
+      session.context().requestMemory().add(-bytes);
+      node.addPending(false, -request.pendingBytes());
+    }
   }
 }

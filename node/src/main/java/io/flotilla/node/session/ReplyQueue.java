@@ -264,10 +264,12 @@ final class ReplyQueue {
     }
   }
 
-  /** Called when the connection has closed. */
-  void clear() {
+  /** Called when the connection has closed. Returns the requests that it held. */
+  List<ClientRequest> clear() {
+    List<ClientRequest> requests = List.copyOf(queue);
     queue.clear();
     pushes.clear();
     pushBytes = 0;
+    return requests;
   }
 }

@@ -286,12 +286,16 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     memory.end();
     waits.begin(Reason.CLOSING);
     dispatcher.close();
-    replyQueue.clear();
+    List<ClientRequest> unanswered = replyQueue.clear();
     pipelinedPublish.closed();
     transactions.close();
     features.forEach(SessionFeature::closed);
+    flow.close(unanswered);
+    ParkedRequests parked = shards.parked();
+    if (parked != null) {
+      parked.close();
+    }
     context.clients().unregister(this);
-    flow.close();
     notifyDrained();
   }
 

@@ -143,9 +143,10 @@ abstract class ShardRequest extends Request {
       failed(new Failure.NotOwned(elsewhere.slot()));
       return;
     }
+    // A whole reply at the head of the queue is written at once. A part waits for the others.
     if (!measured
         && !(reply instanceof Reply.Simple)
-        && !session.replyQueue().isFirst(clientRequest())) {
+        && (this instanceof SubRequest || !session.replyQueue().isFirst(clientRequest()))) {
       onReplyBuilt(reply, ReplySize.of(reply));
     }
     complete(reply);

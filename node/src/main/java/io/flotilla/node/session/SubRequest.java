@@ -39,6 +39,7 @@ final class SubRequest extends ShardRequest {
     this.clientRequest = clientRequest;
     this.callback = callback;
     this.alone = slot == NO_SLOT;
+    clientRequest.outliveConnection();
     if (clientRequest.isOverLimit()) {
       overLimit();
     }
@@ -56,6 +57,7 @@ final class SubRequest extends ShardRequest {
     this.clientRequest = clientRequest;
     this.callback = reply -> callback.accept(reply, commandTimes());
     this.alone = false;
+    clientRequest.outliveConnection();
   }
 
   /** Makes it run in the same read pass as the previous part. */

@@ -4,11 +4,8 @@ import io.flotilla.node.metadata.ClusterView.Shard;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.reply.ReplySize;
 import java.util.ArrayList;
-import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.function.Consumer;
 
 /**
@@ -16,22 +13,6 @@ import java.util.function.Consumer;
  * arrived.
  */
 final class SubRequestGroup {
-  /** The groups of a connection that lack replies. */
-  private static final class Incomplete implements SessionFeature {
-    final Set<SubRequestGroup> groups = new HashSet<>();
-
-    @Override
-    public void closed() {
-      for (SubRequestGroup group : groups) {
-        for (int i = 0; i < group.replies.length; i++) {
-          group.discardIfLarge(i);
-        }
-      }
-    }
-  }
-
-  private static final Reply DISCARDED = Reply.error("ERR the client has disconnected");
-
   private final Session session;
   private final ClientRequest request;
   private final Consumer<List<Reply>> callback;
@@ -70,31 +51,14 @@ final class SubRequestGroup {
     missing = replies.length;
     if (missing == 0) {
       callback.accept(List.of());
-    } else {
-      incomplete().add(this);
     }
     parts.forEach(session.shards()::submit);
   }
 
   private void onReply(int at, Reply reply) {
     replies[at] = reply;
-    if (session.isClosed()) {
-      discardIfLarge(at);
-    }
     if (--missing == 0) {
-      incomplete().remove(this);
       callback.accept(List.of(replies));
-    }
-  }
-
-  private Set<SubRequestGroup> incomplete() {
-    return session.feature(Incomplete.class, unused -> new Incomplete()).groups;
-  }
-
-  /** A closed connection has no reservation for replies, and another shard may take long. */
-  private void discardIfLarge(int at) {
-    if (replies[at] != null && ReplySize.of(replies[at]) >= ReplyFlowControl.COUNTED_FROM_BYTES) {
-      replies[at] = DISCARDED;
     }
   }
 }
