@@ -15,7 +15,8 @@ public final class AtomicReads {
   /**
    * Runs the reads on the shard of the request's keys, of which there must be at least one.
    *
-   * @param callback receives an array of their replies, or an error such as a redirect
+   * @param callback receives an array of their replies, or an error such as a redirect. It must
+   *     reserve what it keeps of them.
    */
   public static void submit(
       Session session, ClientRequest request, List<byte[][]> reads, Consumer<Reply> callback) {
@@ -49,6 +50,9 @@ public final class AtomicReads {
                 slot,
                 transaction,
                 request,
-                (reply, times) -> callback.accept(reply)));
+                (reply, times) -> {
+                  session.flow().written(request);
+                  callback.accept(reply);
+                }));
   }
 }

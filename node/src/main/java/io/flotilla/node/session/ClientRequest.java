@@ -223,7 +223,7 @@ public final class ClientRequest implements ReplyCallback {
   }
 
   boolean outlivesConnection() {
-    return outlivesConnection && reply == null;
+    return outlivesConnection;
   }
 
   /** Its cost and the heap that it holds beyond that. */
@@ -313,8 +313,9 @@ public final class ClientRequest implements ReplyCallback {
     pendingBytes = bytes;
   }
 
+  /** The size of its reply, or 0 if unknown: the parts of a reply need not add up to it. */
   long replyBytes() {
-    return replyBytes;
+    return outlivesConnection ? 0 : replyBytes;
   }
 
   void addReplyBytes(long bytes) {

@@ -181,7 +181,7 @@ final class ReplyFlowControl {
       closed = true;
       abandoned = new HashMap<>();
       for (ClientRequest request : unanswered) {
-        if (request.outlivesConnection()) {
+        if (request.outlivesConnection() && request.reply() == null) {
           abandoned.put(request, request.heapBytes());
           session.context().requestMemory().add(request.heapBytes());
           node.addPending(false, request.pendingBytes());

@@ -144,9 +144,10 @@ abstract class ShardRequest extends Request {
       return;
     }
     // A whole reply at the head of the queue is written at once. A part waits for the others.
+    boolean isPart = this instanceof SubRequest && !readsVersions;
     if (!measured
         && !(reply instanceof Reply.Simple)
-        && (this instanceof SubRequest || !session.replyQueue().isFirst(clientRequest()))) {
+        && (isPart || !session.replyQueue().isFirst(clientRequest()))) {
       onReplyBuilt(reply, ReplySize.of(reply));
     }
     complete(reply);

@@ -75,6 +75,8 @@ final class MigrateCopyTest {
       client.pipeline("MIGRATE 127.0.0.1 " + silent.getLocalPort() + " a 0 86400000 COPY");
       try (Socket transfer = silent.accept();
           RespClient operator = node.connect()) {
+        assertThat(node.context.requestMemory().heldBytes()).isGreaterThan(300_000);
+        assertThat(node.context.replyMemory().totalBytes()).isLessThan(30_000);
         operator.expect("CLIENT KILL ADDR 127.0.0.1:" + client.localPort(), "1");
 
         await().until(() -> node.context.requestMemory().heldBytes() == 0);
