@@ -20,8 +20,8 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Iterator;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -109,11 +109,11 @@ class SnapshotTest {
   @Test
   void stopDoesNotQueueBehindPacedSnapshotOfAnotherGroup() throws Exception {
     try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, EVERY_40_ENTRIES)) {
-      // The host visits its groups in the order of such a map.
-      Map<GroupId, Boolean> groups = new ConcurrentHashMap<>();
-      groups.put(cluster.createGroup(), true);
-      groups.put(cluster.createGroup(), true);
-      Iterator<GroupId> order = groups.keySet().iterator();
+      // The host visits its groups in the order of such a set.
+      Set<GroupId> groups = ConcurrentHashMap.newKeySet();
+      groups.add(cluster.createGroup());
+      groups.add(cluster.createGroup());
+      Iterator<GroupId> order = groups.iterator();
       GroupId other = order.next();
       GroupId paced = order.next();
       NodeId node = cluster.nodes().getFirst();
