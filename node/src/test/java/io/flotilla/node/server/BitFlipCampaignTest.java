@@ -8,6 +8,7 @@ import io.flotilla.node.raft.BitFlips;
 import io.flotilla.node.raft.Firewall;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.storage.DurableFiles;
+import io.flotilla.node.raft.storage.JournalHeaders;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.testing.TestSeed;
@@ -226,7 +227,8 @@ final class BitFlipCampaignTest extends DamageFixture {
 
   /**
    * Leaves the Raft files as a kill would, with entries in the journal. The node is isolated first,
-   * so that it acknowledges nothing between the copy and its shutdown.
+   * so that it acknowledges nothing between the copy and its shutdown. The copy waits for the
+   * journal's header, because a flip in a later batch would pass for a torn write.
    */
   private void crash(String victim, List<String> others) throws IOException {
     await().ignoreException(AdminException.class).until(() -> nodes.node(victim).drain(false) >= 0);
@@ -243,7 +245,8 @@ final class BitFlipCampaignTest extends DamageFixture {
             for (Path file : walk(raft)) {
               Files.copy(file, image.resolve(raft.relativize(file)));
             }
-            return before.equals(progress(victim, raft));
+            return before.equals(progress(victim, raft))
+                && JournalHeaders.coversAllBatches(image.resolve("journal"));
           });
       nodes.stop(victim);
     }
