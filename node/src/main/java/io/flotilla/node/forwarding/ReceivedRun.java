@@ -128,17 +128,22 @@ final class ReceivedRun implements ConnectionListener {
     this.parts = new ArrayList<>(execute.calls().size());
   }
 
-  /** Starts the run. A logged one waits for the link, because its replies cannot wait. */
+  /** Starts the run. Logged commands wait for the link, because their replies cannot wait. */
   void startWhenPossible() {
     if (!origin.link.isOpen()) {
       releaseMemory();
       return;
     }
-    if (execute.numbers() != null && !stepClass.isUrgent() && origin.link.hasBacklog()) {
+    if (execute.numbers() != null && mayWaitForLink() && origin.link.hasBacklog()) {
       receiver.home.schedule(this::startWhenPossible, CONGESTION_POLL_NANOS);
     } else {
       start();
     }
+  }
+
+  /** A step never does: its coordinator has reserved memory, and may hold locks. */
+  private boolean mayWaitForLink() {
+    return stepClass == StepClass.NONE && origin.link.isOpen();
   }
 
   /** Submits the commands up to the first that is rejected. */
@@ -394,7 +399,7 @@ final class ReceivedRun implements ConnectionListener {
   public void whenDrained(Runnable task) {
     Link link = origin.link;
     boolean sharesBacklog = execute.numbers() != null && !link.isLocal();
-    if (link.isOpen() && (sharesBacklog ? link.hasBacklog() : link.isCongested())) {
+    if (mayWaitForLink() && (sharesBacklog ? link.hasBacklog() : link.isCongested())) {
       receiver.home.schedule(() -> whenDrained(task), CONGESTION_POLL_NANOS);
     } else {
       task.run();
@@ -530,10 +535,7 @@ final class ReceivedRun implements ConnectionListener {
       if (!origin.link.isOpen() || readBytes > MAX_READ_REPLY_BYTES || resendsRest) {
         return ReplyCapacity.CLOSED;
       }
-      if (stepClass != StepClass.NONE) {
-        return ReplyCapacity.ANY; // Its coordinator has reserved memory, and may hold locks.
-      }
-      if (!origin.link.isCongested()) {
+      if (!mayWaitForLink() || !origin.link.isCongested()) {
         return ReplyCapacity.ANY;
       }
       if (execute.numbers() == null
@@ -548,7 +550,7 @@ final class ReceivedRun implements ConnectionListener {
 
     @Override
     protected boolean hasSharedBacklog() {
-      return stepClass == StepClass.NONE && origin.link.isOpen() && origin.link.hasBacklog();
+      return mayWaitForLink() && origin.link.hasBacklog();
     }
 
     @Override

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.ShardId;
@@ -11,6 +12,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.StepCodec;
+import io.flotilla.statemachine.transactions.StepResult;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
@@ -142,6 +144,26 @@ final class ReceiverTest {
     assertThat(link.results)
         .map(result -> result.outcomes().getFirst().reply())
         .containsExactly(Reply.OK);
+  }
+
+  /** Its coordinator may hold locks on other shards, which all nodes' clients wait for. */
+  @Test
+  void stepThatLocksDoesNotWaitForTheLink() {
+    link.capacity = 0;
+    TransactionId id = new TransactionId(new ShardId("1".repeat(40)), link.sender, 1);
+    List<DatabaseKey> keys = List.of(new DatabaseKey(0, Ascii.bytes("k")));
+
+    execute(
+        numbers(2),
+        1,
+        StepCodec.encode(
+            new TransactionStep.Lock(id, keys, List.of(), 0, false, false, false, false)));
+    origins.step(20_000);
+
+    assertThat(link.results)
+        .map(result -> StepResult.of(result.outcomes().getFirst().reply()))
+        .singleElement()
+        .isInstanceOf(StepResult.Locked.class);
   }
 
   private Optional<SimulatedOrigins.Node> findLeader() {
