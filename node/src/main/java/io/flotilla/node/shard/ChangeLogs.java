@@ -110,8 +110,13 @@ public final class ChangeLogs {
       logs.forEach((group, log) -> {
         log.neededAfterIndex = Long.MAX_VALUE;
         for (Lease lease : leases.values()) {
+          // A stream that has started to read learns of a new shard within a lease.
+          boolean mayStartReading =
+              lease.received.isEmpty() || !log.closed || now - log.closedNanos < LEASE.toNanos();
           log.neededAfterIndex =
-              Math.min(log.neededAfterIndex, lease.received.getOrDefault(group, -1L));
+              Math.min(
+                  log.neededAfterIndex,
+                  lease.received.getOrDefault(group, mayStartReading ? -1L : Long.MAX_VALUE));
         }
         log.dropThrough(Math.min(log.neededAfterIndex, log.appliedIndex));
         log.loss = leases.isEmpty() ? "" : log.loss;
@@ -174,6 +179,7 @@ public final class ChangeLogs {
     private long bytes;
     private String loss = "";
     private boolean closed;
+    private long closedNanos;
     private boolean recording;
 
     private Log(GroupId group) {
@@ -216,6 +222,7 @@ public final class ChangeLogs {
       lock.lock();
       try {
         closed = true;
+        closedNanos = nanoTime.getAsLong();
         applied.signalAll();
       } finally {
         lock.unlock();

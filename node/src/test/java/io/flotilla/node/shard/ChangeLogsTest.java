@@ -121,4 +121,24 @@ final class ChangeLogsTest {
     assertThat(read(-1)).containsExactly(0L);
     assertThatThrownBy(() -> read(0)).hasMessageContaining("no replica");
   }
+
+  @Test
+  void removedReplicaIsNotKeptForAStreamThatNeverReadsIt() throws Exception {
+    RecordChangesRequest elsewhere =
+        RecordChangesRequest.newBuilder()
+            .setReplicationId("stream")
+            .addReceived(ShardPosition.newBuilder().setGroupId("another").setIndex(5))
+            .build();
+    logs.renew(elsewhere, group -> true);
+    apply(0, 10);
+    log.close();
+
+    nanos.addAndGet(ChangeLogs.LEASE.toNanos() - 1);
+    logs.renew(elsewhere, group -> true);
+    assertThat(read(-1)).as("while the stream may yet learn of the shard").containsExactly(0L);
+
+    nanos.incrementAndGet();
+    assertThat(logs.renew(elsewhere, group -> true).getShardsList()).isEmpty();
+    assertThat(pool.reservedBytes()).isZero();
+  }
 }
