@@ -90,6 +90,10 @@ public final class Release {
         .keySet()
         .removeAll(Set.of("FLOTILLA_DIST", "FLOTILLA_PACKAGED", "MAVEN_PROJECTBASEDIR"));
     builder.environment().put("FLOTILLA_AOT", "off");
+    // Maven exports the collector of .mvn/jvm.config, and the release's build selects another.
+    builder
+        .environment()
+        .computeIfPresent("MAVEN_OPTS", (name, flags) -> flags.replaceAll("-XX:.Use\\w+GC", ""));
     return builder.start().waitFor() == 0;
   }
 }
