@@ -85,6 +85,9 @@ record CommandSample(Case source, boolean isLarge) {
     List<String> words = new ArrayList<>(source.command());
     int[] indexes = keyIndexes();
     IntStream.range(0, indexes.length).forEach(i -> words.set(indexes[i], keys.apply(i)));
+    if (command().has(CommandFlag.BLOCKING) && words.contains("COUNT")) {
+      words.set(words.indexOf("COUNT") + 1, "1"); // Otherwise the first client takes everything.
+    }
     return String.join(" ", words);
   }
 
@@ -113,10 +116,14 @@ record CommandSample(Case source, boolean isLarge) {
     return lines;
   }
 
-  /** Two datasets make a single command take up to a second, which would hide all other costs. */
+  /**
+   * Two datasets make a single command take up to a second, which would hide all other costs. The
+   * full Bloom filter needs more memory to grow than a request has.
+   */
   private List<List<String>> commandsOf(Dataset dataset, String key) {
     return switch (dataset) {
       case TEXT -> List.of(List.of("SET", key, "ab".repeat(isLarge ? 100 : 4)));
+      case BLOOM -> List.of(List.of("BF.RESERVE", key, "0.01", isLarge ? "20000" : "100"));
       case CUCKOO -> List.of(List.of("CF.RESERVE", key, isLarge ? "20000" : "100"));
       default -> dataset.commands(source.scale());
     };

@@ -24,7 +24,9 @@ final class RequestCostTest {
   private static final int CLIENTS = 20;
   private static final int REPETITIONS = 6;
 
-  private static final double MAX_ROUNDS = 10;
+  /** A script takes this many if it fetches three undeclared keys, and must do that again. */
+  private static final double MAX_ROUNDS = 11;
+
   private static final double MAX_EXECUTIONS = 3;
 
   private final List<String> cliffs = new ArrayList<>();
