@@ -209,18 +209,18 @@ final class AmplificationTest {
     entrance.load(List.of());
     List<String> read = List.of("XREAD", "BLOCK", "0", "STREAMS", "{a}stream", "$");
     List<String> add = List.of("XADD", "{a}stream", "*", "f", "v".repeat(ENTRY_BYTES));
-    List<Outcome> replies =
-        cluster.step(
-            readers + " blocked readers",
-            () -> {
-              try (BlockedClients blocked = new BlockedClients(entrance)) {
-                blocked.block(nCopies(readers, read));
-                assertThat(entrance.send(List.of(add)).error()).isNull();
-                return blocked.awaitReplies();
-              }
-            });
-    assertThat(replies.stream().filter(r -> r.error() != null || r.bulkBytes() < ENTRY_BYTES))
-        .as("readers that did not get the entry")
-        .isEmpty();
+    cluster.step(
+        readers + " blocked readers",
+        () -> {
+          try (BlockedClients blocked = new BlockedClients(entrance)) {
+            blocked.block(nCopies(readers, read));
+            assertThat(entrance.send(List.of(add)).error()).isNull();
+            List<Outcome> replies = blocked.awaitReplies();
+            assertThat(replies.stream().distinct())
+                .as("the replies of the readers")
+                .allMatch(each -> each.error() == null && each.bulkBytes() >= ENTRY_BYTES);
+            return replies;
+          }
+        });
   }
 }
