@@ -27,6 +27,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongConsumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -79,7 +80,7 @@ final class ShardQuery {
                     index.definition(),
                     call.argv(),
                     /* isLevel5= */ call.round() == null,
-                    this::reserveRequest));
+                    reserving(memory, requestBytes)));
     ReplicaIndex local = indexes.indexOf(call.group(), index.id());
     if (local == null) {
       return Part.NONE;
@@ -103,9 +104,12 @@ final class ShardQuery {
     }
   }
 
-  private void reserveRequest(long bytes) {
-    memory.add(bytes);
-    requestBytes.addAndGet(bytes);
+  /** Static, because a held view's request keeps it, and must not keep the query's result. */
+  private static LongConsumer reserving(Reservation memory, AtomicLong totalBytes) {
+    return bytes -> {
+      memory.add(bytes);
+      totalBytes.addAndGet(bytes);
+    };
   }
 
   /** Ends the query at its next check of the time. Does not block. */
