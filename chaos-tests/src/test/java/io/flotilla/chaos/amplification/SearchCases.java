@@ -39,7 +39,7 @@ final class SearchCases {
 
   /** The names of other cases that take seconds. */
   private static final String OTHER_SLOW_CASES =
-      ".* =(split|lists) .*on huge documents|.* =returned .*on tiny documents";
+      ".* =(split|lists) .*on huge documents|.* =returned .*";
 
   private static final String SCHEMA =
       "PREFIX 1 {a}doc SCHEMA t TEXT SORTABLE g TAG n NUMERIC p GEO"
