@@ -71,6 +71,7 @@ chaos_reports="${results%/*}/chaos/${first_commit:0:12}"
 # chaos_run PART NAME LOCAL_READS
 chaos_run() {
   local command=(bin/chaos "--release=$2" --local-reads "$3" --report "$chaos_reports/$1")
+  require_redis || : # If it is missing, bin/chaos says so.
   if [ "$2" = containers ]; then with_docker "${command[@]}"; else "${command[@]}"; fi
 }
 
