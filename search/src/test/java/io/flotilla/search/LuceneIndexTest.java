@@ -89,6 +89,21 @@ final class LuceneIndexTest {
   }
 
   @Test
+  void viewCountsTheRecentDocumentsThatItKeeps() throws IOException {
+    long bytes = 100_000;
+    for (int i = 0; i < 10; i++) {
+      put("a", "other", String.valueOf(i).repeat((int) bytes));
+    }
+    try (IndexView recent = index.view()) {
+      maintain(1);
+      assertThat(recent.overlayBytes()).as("only the last value").isBetween(bytes, 5 * bytes);
+    }
+    try (IndexView flushed = index.view()) {
+      assertThat(flushed.overlayBytes()).isZero();
+    }
+  }
+
+  @Test
   void threadsShareAViewWhileWritesContinue() throws Exception {
     for (int i = 0; i < 50; i++) {
       put("k" + i, "t", "t" + i, "n", "1", "x", "some words");

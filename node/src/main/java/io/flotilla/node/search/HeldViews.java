@@ -24,7 +24,7 @@ final class HeldViews {
   /** Bounds the number of views. A view's files are shared with the index until that merges. */
   private static final long VIEW_BYTES = 8 << 10;
 
-  /** A segment's reader or a recent document, which a cursor may keep after the index has. */
+  /** A segment's reader, which a cursor may keep after the index has. */
   private static final long LEAF_BYTES = 32 << 10;
 
   /** A view with a reference of its own, which the receiver must close. */
@@ -46,7 +46,8 @@ final class HeldViews {
     long bytes = requestBytes + VIEW_BYTES;
     Reservation reservation;
     if (request.hasCursor()) {
-      reservation = memory.reserveForCursor(bytes + LEAF_BYTES * view.leaves().size());
+      reservation =
+          memory.reserveForCursor(bytes + LEAF_BYTES * view.leaves().size() + view.overlayBytes());
     } else {
       reservation = memory.new Reservation();
       reservation.add(bytes);

@@ -34,9 +34,11 @@ public final class IndexView implements AutoCloseable {
   private final int[] hidden;
 
   private final long fileBytes;
+  private final long overlayBytes;
 
-  IndexView(IndexReader reader, int[] hidden, long fileBytes) {
+  IndexView(IndexReader reader, int[] hidden, long fileBytes, long overlayBytes) {
     this.fileBytes = fileBytes;
+    this.overlayBytes = overlayBytes;
     this.reader = reader;
     this.leaves = reader.leaves();
     this.hidden = hidden;
@@ -46,6 +48,11 @@ public final class IndexView implements AutoCloseable {
   public IndexView retain() {
     reader.incRef();
     return this;
+  }
+
+  /** The heap of its recent documents, which the index counts only until it reopens its reader. */
+  public long overlayBytes() {
+    return overlayBytes;
   }
 
   /** The segments, including those of the overlay. */

@@ -52,6 +52,9 @@ final class Overlay implements Closeable {
     private @Nullable Document document;
     private @Nullable IndexReader searchable;
 
+    /** The heap of the values and terms in those two. */
+    private long contentBytes;
+
     /** The fingerprint of its current document, or null if it has none. */
     @Nullable Fingerprint fingerprint() {
       return fingerprint;
@@ -133,10 +136,11 @@ final class Overlay implements Closeable {
     entry.fingerprint = value.fingerprint();
     entry.document = isSearchable() ? document : null;
     valueBytes += value.bytes();
-    bytes +=
+    entry.contentBytes =
         isSearchable()
             ? (long) value.bytes() * VALUE_COPIES + DocumentMapper.countTerms(document) * TERM_BYTES
             : 0;
+    bytes += entry.contentBytes;
   }
 
   /** Whether the changes are few enough for {@link #view}. */
@@ -159,6 +163,7 @@ final class Overlay implements Closeable {
   IndexView view() throws IOException {
     if (view == null) {
       List<IndexReader> parts = new ArrayList<>(List.of(reader));
+      long overlayBytes = 0;
       for (Entry entry : changes.values()) {
         if (entry.document != null && entry.searchable == null) {
           MemoryIndex memory = MemoryIndex.fromDocument(entry.document, null);
@@ -169,6 +174,7 @@ final class Overlay implements Closeable {
         }
         if (entry.searchable != null) {
           parts.add(entry.searchable);
+          overlayBytes += MEMORY_INDEX_BYTES + entry.contentBytes;
         }
       }
       int[] hidden =
@@ -179,7 +185,10 @@ final class Overlay implements Closeable {
               .toArray();
       view =
           new IndexView(
-              new MultiReader(parts.toArray(IndexReader[]::new), false), hidden, fileBytes);
+              new MultiReader(parts.toArray(IndexReader[]::new), false),
+              hidden,
+              fileBytes,
+              overlayBytes);
     }
     return view.retain();
   }

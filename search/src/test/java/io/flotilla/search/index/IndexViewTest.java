@@ -19,7 +19,7 @@ final class IndexViewTest {
   private static IndexView newView() throws IOException {
     IndexReader empty = new MultiReader();
     IndexReader[] parts = Stream.generate(() -> empty).limit(20_000).toArray(IndexReader[]::new);
-    return new IndexView(new MultiReader(parts, false), new int[0], 0);
+    return new IndexView(new MultiReader(parts, false), new int[0], 0, 0);
   }
 
   @Test
