@@ -44,6 +44,9 @@ final class AllAccountsTest {
 
   private static final String LARGE_VALUE = "x".repeat(1_100_000);
 
+  /** The highest limit, so that the script which holds the locks cannot reach it. */
+  private static final long MAX_STEPS = 1_000_000_000_000L;
+
   private static final String HOLD =
       """
       while redis.call('PUBSUB', 'NUMSUB', 'release')[2] == 0 do redis.call('EXISTS', KEYS[1]) end
@@ -93,6 +96,7 @@ final class AllAccountsTest {
 
   /** Returns the number of clients by their kind and outcome. */
   private Map<String, Integer> fill(SmallHeapCluster cluster, int shards) throws IOException {
+    cluster.maxSteps(MAX_STEPS);
     List<String> hold = new ArrayList<>(List.of("EVAL", HOLD, "" + HOT_KEYS));
     IntStream.range(0, HOT_KEYS).forEach(i -> hold.add(hot(i)));
     start("holder", 1, i -> List.of(hold));
