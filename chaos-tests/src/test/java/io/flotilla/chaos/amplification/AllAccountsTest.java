@@ -10,9 +10,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
@@ -25,7 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /**
  * Data, requests, forwarded runs, replies and transactions use every node's heap at the same time.
- * A script keeps keys locked, so that requests accumulate until the nodes refuse more.
+ * A script keeps keys locked, so that requests accumulate until the nodes accept no more.
  */
 @Tag("cluster")
 final class AllAccountsTest {
@@ -46,6 +49,9 @@ final class AllAccountsTest {
 
   /** The highest limit, so that the script which holds the locks cannot reach it. */
   private static final long MAX_STEPS = 1_000_000_000_000L;
+
+  /** Lets the requests that have got memory reach their leaders. */
+  private static final Duration ACCUMULATION = Duration.ofSeconds(10);
 
   private static final String HOLD =
       """
@@ -109,15 +115,18 @@ final class AllAccountsTest {
     start("small SET", 240, i -> List.of(List.of("SET", hot(i), SMALL_VALUE)));
     List<CompletableFuture<Outcome>> large =
         start("large SET", 180, i -> List.of(List.of("SET", hot(i), LARGE_VALUE)));
-    await("refusals at every node")
+    // A request may wait for memory as long as the holder's deadline before it is refused.
+    await("large requests that wait or are refused at every node")
         .atMost(TestTimeouts.WAIT)
-        .until(() ->
-            IntStream.range(0, large.size())
-                    .filter(i -> large.get(i).isDone())
-                    .map(i -> i % ports.size())
-                    .distinct()
-                    .count()
-                == ports.size());
+        .pollInterval(Duration.ofSeconds(1))
+        .during(ACCUMULATION)
+        .until(() -> {
+          Set<Integer> full = new HashSet<>(cluster.nodesWithWaiters("large_requests"));
+          IntStream.range(0, large.size())
+              .filter(i -> large.get(i).isDone())
+              .forEach(i -> full.add(i % ports.size()));
+          return full.size() == ports.size();
+        });
     // Replies come last, because a heap that they have filled admits no write that could wait.
     for (int i = 0; i < 24; i++) {
       sendWithoutReading(i, nCopies(100, List.of("GETRANGE", "data" + (BITMAPS + i), "1", "-1")));

@@ -229,6 +229,17 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
         .sum();
   }
 
+  /** The nodes on which something waits for this use of the memory pool. */
+  List<Integer> nodesWithWaiters(String use) {
+    return nodes.tryStatus().stream()
+        .flatMap(status -> status.getNodesList().stream())
+        .filter(node ->
+            node.getPoolUsesList().stream()
+                .anyMatch(each -> each.getName().equals(use) && each.getWaiters() > 0))
+        .map(node -> Cluster.numberOf(node.getName()))
+        .toList();
+  }
+
   /** Sends one command to the leader. */
   RespValue call(String... args) throws IOException {
     try (RespConnection connection =
