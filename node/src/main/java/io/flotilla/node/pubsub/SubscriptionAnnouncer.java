@@ -1,6 +1,5 @@
 package io.flotilla.node.pubsub;
 
-import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.heap.ShrinkingMap;
@@ -15,6 +14,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
@@ -35,9 +35,6 @@ final class SubscriptionAnnouncer {
   /** Longer names are not announced, because each must fit in a frame. */
   private static final int MAX_NAME_BYTES = 1 << 20;
 
-  /** A linked hash entry, a version, a subject and a string. */
-  private static final long UNSENT_OVERHEAD_BYTES = 120;
-
   /** How often it checks whether the feature level or a first plain port has enabled it. */
   private static final long TICK_NANOS = TimeUnit.SECONDS.toNanos(1);
 
@@ -49,6 +46,9 @@ final class SubscriptionAnnouncer {
     /** The version that the frame in flight completes; null if there is no such frame. */
     private @Nullable Long inFlight;
 
+    /** Whether changes were dropped, so that only a new connection can correct the counts. */
+    private boolean missedChanges;
+
     private final Reservation memory = broker.pool.open(MemoryUse.PUBSUB);
   }
 
@@ -57,6 +57,7 @@ final class SubscriptionAnnouncer {
   private final PeerMesh mesh;
   private final BooleanSupplier enabled;
   private final AckWaiters waiters;
+  private final ChangedNames changes;
   private final Map<NodeId, Link> links = new HashMap<>();
 
   /** Once set, it stays set, so that no node keeps outdated counts. */
@@ -74,6 +75,7 @@ final class SubscriptionAnnouncer {
     this.mesh = mesh;
     this.enabled = enabled;
     this.waiters = new AckWaiters(loop, System::nanoTime);
+    this.changes = new ChangedNames(broker);
   }
 
   /** Registers with the broker and the mesh, which must not have peers yet. */
@@ -89,18 +91,29 @@ final class SubscriptionAnnouncer {
   void whenAcknowledged(Runnable task) {
     loop.execute(() -> {
       startIfEnabled();
+      takeChanges(); // The thread that made the first of them may not have posted its task yet.
       waiters.await(version, task);
     });
   }
 
   private void changed(Topic topic, String name) {
-    if (started) {
-      loop.execute(() -> {
-        Subject subject = new Subject(topic, name);
-        version++;
-        links.values().forEach(link -> add(link, subject));
-        sendSoon();
-      });
+    if (started && name.length() <= MAX_NAME_BYTES && changes.add(new Subject(topic, name))) {
+      loop.execute(this::takeChanges);
+    }
+  }
+
+  private void takeChanges() {
+    Set<Subject> taken = changes.take();
+    if (taken == null) {
+      version++;
+      links.values().forEach(link -> link.missedChanges = true);
+      sendSoon();
+      return;
+    }
+    for (Subject subject : taken) {
+      version++;
+      links.values().forEach(link -> add(link, subject));
+      sendSoon();
     }
   }
 
@@ -138,10 +151,6 @@ final class SubscriptionAnnouncer {
     }
   }
 
-  private static long unsentBytes(Subject subject) {
-    return UNSENT_OVERHEAD_BYTES + HeapSize.ofArray(subject.name().length());
-  }
-
   private void announceAll(NodeId node, Link link) {
     waiters.acknowledged(node, 0);
     version++;
@@ -154,7 +163,7 @@ final class SubscriptionAnnouncer {
   private void add(Link link, Subject subject) {
     if (subject.name().length() <= MAX_NAME_BYTES
         && link.unsent.putIfAbsent(subject, version) == null) {
-      link.memory.add(unsentBytes(subject));
+      link.memory.add(ChangedNames.heapBytes(subject));
     }
   }
 
@@ -182,9 +191,8 @@ final class SubscriptionAnnouncer {
     if (connection == null) {
       return;
     }
-    long spareBytes = Math.min(broker.maxBytes(), broker.pool.capacityBytes() / 4);
-    if (link.memory.bytes() > broker.bytes() + spareBytes) {
-      connection.close(); // Most of these names have no subscribers, so a new start sends less.
+    if (link.missedChanges || changes.exceedsLimit(link.memory.bytes())) {
+      connection.close(); // The next one starts with all counts.
     } else if (link.inFlight == null && link.unsent.isEmpty()) {
       waiters.acknowledged(node, version);
     } else if (link.inFlight == null) {
@@ -200,7 +208,7 @@ final class SubscriptionAnnouncer {
     while (!link.unsent.isEmpty() && frame.size() < MessageLog.PART_BYTES) {
       Subject subject = link.unsent.keySet().iterator().next();
       link.unsent.remove(subject);
-      link.memory.add(-unsentBytes(subject));
+      link.memory.add(-ChangedNames.heapBytes(subject));
       frame.u8(subject.topic().wireValue).block(Ascii.bytes(subject.name()));
       frame.varint(broker.subscribers(subject.topic(), subject.name()));
     }

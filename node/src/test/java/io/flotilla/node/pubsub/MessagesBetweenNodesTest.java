@@ -26,6 +26,8 @@ import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * A confirmed subscriber must either receive what other nodes publish, once and in order, even
@@ -175,6 +177,36 @@ final class MessagesBetweenNodesTest {
       subscriber.call("PUNSUBSCRIBE");
       join();
       await().until(() -> publisher.call("PUBLISH news x").equals("1"));
+    }
+  }
+
+  @ParameterizedTest
+  @CsvSource({"50, 500000, 550000", "500, 0, 1100000"})
+  void changedNamesAreReservedAndLimitedWhileTheLoopIsBusy(
+      int names, long minBytes, long maxBytes) {
+    here.hasPlainPorts = true;
+    announceSubscriptions();
+    CompletableFuture<Boolean> resumed = new CompletableFuture<>();
+    try (RespClient subscriber = here.connect();
+        RespClient publisher = there.connectPlain()) {
+      subscriber.call("SUBSCRIBE old");
+      await().until(() -> publisher.call("PUBLISH old x").equals("1"));
+
+      loops.home().execute(resumed::join);
+      for (int i = 0; i < names; i++) {
+        subscriber.call("SUBSCRIBE " + i + "x".repeat(10_000));
+        subscriber.call("UNSUBSCRIBE " + i + "x".repeat(10_000));
+      }
+      subscriber.call("UNSUBSCRIBE old");
+      subscriber.call("SUBSCRIBE new");
+      assertThat(here.heap.pool().reservedBytes(MemoryUse.PUBSUB)).isBetween(minBytes, maxBytes);
+
+      resumed.complete(true);
+      await().until(() -> publisher.call("PUBLISH new x").equals("1"));
+      publisher.expect("PUBLISH old x", "0");
+      await().until(() -> here.heap.pool().reservedBytes(MemoryUse.PUBSUB) == 0);
+    } finally {
+      resumed.complete(true);
     }
   }
 
