@@ -224,6 +224,7 @@ final class MessagesBetweenNodesTest {
 
   @Test
   void pipelinedMessagesShareOneWaitThatOtherCommandsCannotOvertake() {
+    here.freezeClock(); // A session that seems busy would yield between the messages.
     relayForPlainClients();
     CompletableFuture<Boolean> resumed = new CompletableFuture<>();
     try (RespClient publisher = here.connectPlain();
