@@ -4,7 +4,6 @@ import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HexFormat;
 import java.util.Locale;
-import org.jspecify.annotations.Nullable;
 
 /** Formats each executed command and sends it to all MONITOR clients. */
 final class Monitor {
@@ -32,26 +31,30 @@ final class Monitor {
     return selected < 0 ? request.database() : selected;
   }
 
-  private static void feed(Session source, int database, byte[][] argv) {
+  static void feed(Session source, int database, byte[][] argv) {
     SessionContext context = source.context();
-    Reply.Simple message = line(context.wallMicros(), database, source.connection().remote(), argv);
-    relay(context, message);
+    Reply.Simple line = line(context.wallMicros(), database, source.connection().remote(), argv);
+    show(context, line, line.text().length());
+  }
+
+  /** Sends a line, which counts as this much text, to the monitors of this and other nodes. */
+  static void show(SessionContext context, Reply.Simple line, long textBytes) {
+    RemoteMonitors remote = context.clients().remoteMonitors();
+    if (remote != null) {
+      remote.show(line.text());
+    }
     for (Session monitor : context.clients().monitors()) {
-      monitor.connection().loop().execute(() -> monitor.push(message));
+      monitor.monitorLines().add(line, textBytes);
     }
   }
 
-  /** Sends a line to the monitors of other nodes. A null line was lost, which disconnects them. */
-  static void relay(SessionContext context, Reply.@Nullable Simple line) {
+  /** Disconnects all monitors of this node's commands, because a line was lost. */
+  static void disconnectAll(SessionContext context) {
     RemoteMonitors remote = context.clients().remoteMonitors();
-    if (remote == null) {
-      return;
-    }
-    if (line == null) {
+    if (remote != null) {
       remote.disconnect();
-    } else {
-      remote.show(line.text());
     }
+    context.clients().monitors().forEach(monitor -> monitor.monitorLines().disconnect());
   }
 
   /** Formats a command. */

@@ -1,9 +1,6 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.forwarding.ScriptCallReport;
-import io.flotilla.node.heap.MemoryPool;
-import io.flotilla.node.heap.MemoryUse;
-import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.shard.hooks.NodeCall;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.command.Command;
@@ -15,20 +12,9 @@ import org.jspecify.annotations.Nullable;
  * Thread-safe.
  */
 public final class ScriptCallReporter implements ScriptCallListener {
-  /**
-   * A script may occupy the thread that would send its lines. A monitor is disconnected if more
-   * than this would be queued, or more than the pool has.
-   */
-  private static final long MAX_WAITING_BYTES = 32 << 20;
-
-  /** Overhead of a queued line beyond its text. */
-  private static final int LINE_BYTES = 100;
-
   private final SessionContext context;
-  private final Reservation waiting;
 
-  ScriptCallReporter(SessionContext context, MemoryPool pool) {
-    this.waiting = pool.open(MemoryUse.DIAGNOSTICS);
+  ScriptCallReporter(SessionContext context) {
     this.context = context;
   }
 
@@ -83,36 +69,16 @@ public final class ScriptCallReporter implements ScriptCallListener {
       }
     }
     if (report.linesLost()) {
-      context.clients().monitors().forEach(this::disconnect);
-      Monitor.relay(context, null);
+      Monitor.disconnectAll(context);
     }
   }
 
-  private void disconnect(Session monitor) {
-    context.clients().stopMonitor(monitor);
-    context.counters().outputLimitDisconnections.increment();
-    monitor.kill();
-  }
-
   private void show(int database, byte[][] argv) {
-    long bytes = LINE_BYTES + Monitor.quotedBytes(argv);
-    Reply.Simple line =
-        bytes > MAX_WAITING_BYTES
-            ? null
-            : Monitor.line(context.wallMicros(), database, "lua", argv);
-    Monitor.relay(context, line);
-    for (Session monitor : context.clients().monitors()) {
-      if (line == null || waiting.bytes() + bytes > MAX_WAITING_BYTES || !waiting.tryAdd(bytes)) {
-        disconnect(monitor);
-      } else {
-        monitor
-            .connection()
-            .loop()
-            .execute(() -> {
-              waiting.add(-bytes);
-              monitor.push(line);
-            });
-      }
+    long bytes = Monitor.quotedBytes(argv);
+    if (bytes > MonitorLines.MAX_BYTES) {
+      Monitor.disconnectAll(context);
+    } else {
+      Monitor.show(context, Monitor.line(context.wallMicros(), database, "lua", argv), bytes);
     }
   }
 }

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -57,6 +58,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final PipelinedPublish pipelinedPublish = new PipelinedPublish(this);
 
   private volatile @Nullable PushSource pushSource;
+  private volatile @Nullable MonitorLines monitorLines;
   private boolean authenticated;
   private boolean muteAll;
   private boolean muteNext;
@@ -716,7 +718,15 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** Starts sending every executed command to this session (MONITOR). */
   public void monitor() {
     client.monitoring(true);
+    if (monitorLines == null) {
+      monitorLines = new MonitorLines(this);
+    }
     context.clients().monitor(this);
+  }
+
+  /** The lines of a client that has run MONITOR. Thread-safe. */
+  MonitorLines monitorLines() {
+    return Objects.requireNonNull(monitorLines);
   }
 
   /** Restores the settings of a new connection (RESET). */

@@ -103,7 +103,7 @@ public final class SessionContext implements RespServer.Sessions {
     this.slowLog = new SlowLog(pool);
     this.largeRequestLog = new SlowLog(pool);
     this.largeReplyLog = new SlowLog(pool);
-    this.scriptCalls = new ScriptCallReporter(this, pool);
+    this.scriptCalls = new ScriptCallReporter(this);
     this.replyMemory = new ReplyMemoryLimit(heap.pool());
   }
 
