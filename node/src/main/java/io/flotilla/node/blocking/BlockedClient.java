@@ -47,8 +47,10 @@ final class BlockedClient implements SessionFeature {
   /** The reply to send if the wait ends without an element; null to use the shard's reply. */
   private @Nullable Reply overrideReply;
 
-  /** When the pending timer fires. Timers cannot be canceled, so only one is set at a time. */
+  /** When the pending timer fires. It outlives its wait, so that most waits need no new one. */
   private long timerNanos = TimeoutPosition.FOREVER;
+
+  private Runnable cancelTimer = () -> {};
 
   private volatile boolean blocked;
 
@@ -111,20 +113,17 @@ final class BlockedClient implements SessionFeature {
   private void setTimer() {
     if (deadlineNanos != TimeoutPosition.FOREVER
         && (timerNanos == TimeoutPosition.FOREVER || deadlineNanos - timerNanos < 0)) {
-      long deadline = deadlineNanos;
-      timerNanos = deadline;
-      session
-          .connection()
-          .loop()
-          .schedule(() -> onTimer(deadline), Math.max(0, deadline - session.context().nanoTime()));
+      cancelTimer.run();
+      timerNanos = deadlineNanos;
+      long delayNanos = Math.max(0, deadlineNanos - session.context().nanoTime());
+      cancelTimer = session.connection().loop().scheduleCancelable(this::onTimer, delayNanos);
     }
   }
 
   /** Handles a fired timer, which may belong to an earlier wait. */
-  private void onTimer(long timer) {
-    if (timerNanos == timer) {
-      timerNanos = TimeoutPosition.FOREVER;
-    }
+  private void onTimer() {
+    timerNanos = TimeoutPosition.FOREVER;
+    cancelTimer = () -> {};
     if (!blocked || deadlineNanos == TimeoutPosition.FOREVER) {
       return;
     }
@@ -202,6 +201,7 @@ final class BlockedClient implements SessionFeature {
    */
   @Override
   public void closed() {
+    cancelTimer.run();
     if (blocked) {
       endWait();
     }

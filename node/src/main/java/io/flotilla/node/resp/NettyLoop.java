@@ -8,6 +8,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
+import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -122,6 +123,15 @@ final class NettyLoop implements ConnectionLoop {
     if (!eventLoop.isShuttingDown()) {
       var unused = eventLoop.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
     }
+  }
+
+  @Override
+  public Runnable scheduleCancelable(Runnable task, long delayNanos) {
+    if (eventLoop.isShuttingDown()) {
+      return () -> {};
+    }
+    Future<?> timer = eventLoop.schedule(task, delayNanos, TimeUnit.NANOSECONDS);
+    return () -> timer.cancel(false);
   }
 
   @Override

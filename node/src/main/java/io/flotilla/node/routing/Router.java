@@ -6,8 +6,8 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.statemachine.ids.NodeId;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.LinkedHashSet;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -21,7 +21,8 @@ public final class Router {
   private final ClusterViews views;
   private final LeaderHints hints;
   private final NodeId self;
-  private final Queue<Runnable> waiting = new ConcurrentLinkedQueue<>();
+  private final Object lock = new Object();
+  private Set<Runnable> waiting = new LinkedHashSet<>();
   private volatile RouteTable table = RouteTable.EMPTY;
   private volatile ClusterView.@Nullable Endpoint servingPeer;
 
@@ -75,22 +76,34 @@ public final class Router {
    * ({@link LeaderHints#rejected}).
    */
   public void refresh() {
-    synchronized (waiting) { // otherwise an older table could replace a newer one
+    Set<Runnable> woken;
+    synchronized (lock) { // otherwise an older table could replace a newer one
       table = RouteTable.of(views.get(), hints::leader, self);
+      woken = waiting;
+      waiting = new LinkedHashSet<>();
     }
-    for (Runnable waiter = waiting.poll(); waiter != null; waiter = waiting.poll()) {
-      waiter.run();
-    }
+    woken.forEach(Runnable::run);
   }
 
   /**
    * Runs the task once, at the first change after the given table; immediately if that table is
-   * already outdated. The task runs on the thread that made the change and must not block.
+   * already outdated. The task runs on the thread that made the change and must not block. A task
+   * that is already waiting is not added again, because an outage can last long without a change.
    */
   public void onChange(RouteTable seen, Runnable task) {
-    waiting.add(task);
-    if (!isCurrent(seen) && waiting.remove(task)) {
-      task.run();
+    synchronized (lock) {
+      if (isCurrent(seen)) {
+        waiting.add(task);
+        return;
+      }
+    }
+    task.run();
+  }
+
+  /** Removes a task of {@link #onChange}, if it is waiting. */
+  public void stopWaiting(Runnable task) {
+    synchronized (lock) {
+      waiting.remove(task);
     }
   }
 

@@ -49,6 +49,8 @@ final class CommandDispatcher {
   /** The request that is waiting for earlier replies, a leader or the end of a pause. */
   private @Nullable ClientRequest held;
 
+  private Runnable cancelPauseTimer = () -> {};
+
   /** Whether requests are being dispatched. Their replies are written when that finishes. */
   private boolean busy;
 
@@ -317,7 +319,8 @@ final class CommandDispatcher {
     hold(request, Reason.PAUSED);
     context.clients().addPaused(session);
     long millis = Math.max(1, context.clients().pause().untilMillis() - context.wallMillis());
-    session.connection().loop().schedule(this::recheck, TimeUnit.MILLISECONDS.toNanos(millis));
+    long delayNanos = TimeUnit.MILLISECONDS.toNanos(millis);
+    cancelPauseTimer = session.connection().loop().scheduleCancelable(this::recheck, delayNanos);
   }
 
   /**
@@ -348,6 +351,7 @@ final class CommandDispatcher {
     held = null;
     if (waits.has(Reason.PAUSED)) {
       context.clients().removePaused(session);
+      cancelPauseTimer.run();
     }
     waits.end(Reason.IN_ORDER);
     waits.end(Reason.COMMITS);

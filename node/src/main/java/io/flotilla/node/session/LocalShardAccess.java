@@ -153,7 +153,7 @@ final class LocalShardAccess extends ShardAccess {
     if ((outdated || isTransient(route))
         && context.nanoTime() - request.sinceNanos() < context.settings().parkNanos()) {
       session.dispatcher().hold(request, Reason.NO_LEADER);
-      context.router().onChange(routes, session::scheduleRecheck);
+      session.awaitRouteChange(routes);
     } else {
       session
           .dispatcher()

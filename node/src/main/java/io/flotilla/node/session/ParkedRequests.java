@@ -282,7 +282,7 @@ final class ParkedRequests {
   private void await(RouteTable routes, boolean soon) {
     if (awaited != routes) {
       awaited = routes;
-      session.context().router().onChange(routes, session::scheduleRecheck);
+      session.awaitRouteChange(routes);
     }
     if (soon && !timerArmed) {
       timerArmed = true;

@@ -8,6 +8,7 @@ import io.flotilla.node.resp.Protocol;
 import io.flotilla.node.resp.ProtocolException;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.routing.Route;
+import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.node.shard.hooks.ConnectionListener;
 import io.flotilla.statemachine.acl.Permissions;
@@ -56,6 +57,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private final FeatureStates features = new FeatureStates();
   private final WithheldReplies withheldReplies = new WithheldReplies(this);
   private final PipelinedPublish pipelinedPublish = new PipelinedPublish(this);
+  private final Runnable routeWaiter = this::scheduleRecheck;
 
   private volatile @Nullable PushSource pushSource;
   private volatile @Nullable MonitorLines monitorLines;
@@ -297,6 +299,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     if (parked != null) {
       parked.close();
     }
+    context.router().stopWaiting(routeWaiter);
     context.clients().unregister(this);
     notifyDrained();
   }
@@ -388,6 +391,13 @@ public final class Session implements ConnectionHandler, ConnectionListener {
    */
   void scheduleRecheck() {
     connection.loop().execute(dispatcher::recheck);
+  }
+
+  /** Rechecks the waiting requests at the first change of these routes. */
+  void awaitRouteChange(RouteTable seen) {
+    if (!closed) {
+      context.router().onChange(seen, routeWaiter);
+    }
   }
 
   // ------------------------------------------------------------------ components

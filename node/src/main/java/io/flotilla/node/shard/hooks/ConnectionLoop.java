@@ -1,5 +1,7 @@
 package io.flotilla.node.shard.hooks;
 
+import java.util.concurrent.atomic.AtomicReference;
+
 /**
  * The single thread that serves a set of connections: an abstraction of Netty's event loop.
  *
@@ -15,10 +17,17 @@ public interface ConnectionLoop {
   void execute(Runnable task);
 
   /**
-   * Runs the task on the loop after the delay, or slightly later. Thread-safe and non-blocking.
-   * Cannot be canceled.
+   * Runs the task on the loop after the delay, or slightly later. Thread-safe and non-blocking. The
+   * loop keeps the task until then, so a client's long delay needs {@link #scheduleCancelable}.
    */
   void schedule(Runnable task, long delayNanos);
+
+  /** Like {@link #schedule}. Running the result on the loop cancels the task and releases it. */
+  default Runnable scheduleCancelable(Runnable task, long delayNanos) {
+    AtomicReference<Runnable> current = new AtomicReference<>(task);
+    schedule(() -> current.get().run(), delayNanos);
+    return () -> current.set(() -> {});
+  }
 
   /** Schedules the next run of a periodic task, which may be early in order to share a wakeup. */
   default void scheduleTick(Runnable task, long periodNanos) {

@@ -1,0 +1,93 @@
+package io.flotilla.node.session;
+
+import static org.awaitility.Awaitility.await;
+
+import io.flotilla.node.consensus.Failure;
+import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import java.lang.ref.WeakReference;
+import java.util.Locale;
+import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/**
+ * Nothing refers to the session of a closed connection, whatever it was waiting for. Otherwise
+ * clients that reconnect would fill the heap, outside the pool and the limit on clients.
+ */
+final class ClosedSessionIsReleasedTest {
+  private final TestNode node = TestNode.leading(1).freezeClock();
+  private final RespClient client = node.connect();
+
+  @AfterEach
+  void stop() {
+    client.close();
+    node.close();
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "GET k",
+        "SET k v",
+        "BLPOP k 86400",
+        "RPUSH a x;BLPOP a 86400;BLPOP k 3600",
+        "XREAD BLOCK 86400000 STREAMS k $",
+        "WAIT 9 86400000",
+        "CLIENT PAUSE 86400000 WRITE;SET k v",
+        "MONITOR",
+        "SUBSCRIBE news",
+        "PSUBSCRIBE n*",
+        "SSUBSCRIBE news",
+        "HELLO 3;CLIENT TRACKING ON;GET k",
+        "HELLO 3;CLIENT TRACKING ON BCAST;GET k",
+        "WATCH k;MULTI;SET k v"
+      })
+  void afterCommands(String requests) {
+    send(requests.split(";", -1));
+    WeakReference<Session> session = disconnect();
+    try (RespClient other = node.connect()) {
+      // The fake shard keeps its last request.
+      await().until(() -> other.call("EXISTS other").equals("0") && isCollected(session));
+    }
+  }
+
+  @Test
+  void whileTheShardHasNoLeader() {
+    node.hints.rejected(TestNode.group(0), new LeaderHint(1, TestNode.A));
+    node.router.refresh();
+    send("GET k");
+    WeakReference<Session> session = disconnect();
+    await().until(() -> isCollected(session));
+  }
+
+  @Test
+  void whileItsRequestIsParked() {
+    node.shards.getFirst().failWith(new Failure.NotLeader(null));
+    send("SET k v");
+    await().until(() -> node.context.parked().get() == 1);
+    WeakReference<Session> session = disconnect();
+    await().until(() -> isCollected(session));
+  }
+
+  /** Returns once the node has received the last request, which may never get a reply. */
+  private void send(String... requests) {
+    for (int i = 0; i < requests.length - 1; i++) {
+      client.call(requests[i]);
+    }
+    String last = requests[requests.length - 1];
+    client.pipeline(last);
+    node.awaitReceived(client, last.split(" ", -1)[0].toLowerCase(Locale.ROOT));
+  }
+
+  private WeakReference<Session> disconnect() {
+    Session session = node.context.clients().all().iterator().next();
+    session.kill();
+    return new WeakReference<>(session);
+  }
+
+  private static boolean isCollected(WeakReference<Session> session) {
+    System.gc();
+    return session.refersTo(null);
+  }
+}
