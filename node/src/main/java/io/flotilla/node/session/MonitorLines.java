@@ -5,6 +5,8 @@ import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * The lines that wait for the event loop of one MONITOR client, whose output limits apply only
@@ -13,6 +15,8 @@ import java.util.List;
  * <p>Thread-safe.
  */
 final class MonitorLines {
+  private static final Logger log = LoggerFactory.getLogger(MonitorLines.class);
+
   /** The monitor is disconnected if more than this would wait, or more than the pool has. */
   static final long MAX_BYTES = 32 << 20;
 
@@ -57,6 +61,9 @@ final class MonitorLines {
   synchronized void disconnect() {
     if (!disconnected) {
       disconnected = true;
+      log.warn(
+          "disconnecting a monitor because its lines do not fit in memory: client={}",
+          monitor.connection().remote());
       var unused = take();
       monitor.context().clients().stopMonitor(monitor);
       monitor.context().counters().outputLimitDisconnections.increment();
