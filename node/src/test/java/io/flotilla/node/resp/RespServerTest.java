@@ -400,7 +400,11 @@ class RespServerTest {
       sendAsync(clients.getLast(), "*2\r\n$4\r\nECHO\r\n" + bulk(60_000));
     }
     await().until(() -> pool.waiters(MemoryUse.REQUESTS) == 20);
-    assertThat(sessions).allMatch(each -> each.connection.bytesIn() <= ConnectionMemory.OWN_BYTES);
+    // After a second, a stopped connection reads once more to see whether its client has closed.
+    int ticks = sessions.getLast().ticks.get();
+    await().until(() -> sessions.getLast().ticks.get() > ticks + 15);
+    assertThat(sessions)
+        .allMatch(each -> each.connection.bytesIn() <= 2 * ConnectionMemory.OWN_BYTES);
     send(clients.getFirst(), "ECHO a\r\nECHO b\r\nECHO c\r\n");
     expect(clients.getFirst(), "$1\r\na\r\n$1\r\nb\r\n$1\r\nc\r\n");
 
