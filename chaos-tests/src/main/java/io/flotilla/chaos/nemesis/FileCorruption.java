@@ -55,8 +55,6 @@ final class FileCorruption {
   /** Maximum number of durable entries to remove. */
   private static final int MAX_TRUNCATED_ENTRIES = 20;
 
-  private static final int JOURNAL_HEADER_BYTES = 8192;
-
   private FileCorruption() {}
 
   static Injected inject(NemesisContext context, Random random) {
@@ -124,9 +122,11 @@ final class FileCorruption {
     paused.forEach(cluster::resume);
     try {
       Corruption corruption = truncateTail(cluster.dataOf(other), random);
-      if (corruption == null) {
+      Path journal =
+          corruption == null ? null : RequiredFiles.journalOf(corruption.file).orElse(null);
+      if (corruption == null || (journal != null && !RequiredFiles.recordsDurableBatch(journal))) {
         return new Injected(
-            Cluster.nameOf(other) + " has no entries to truncate and was killed with its leader",
+            Cluster.nameOf(other) + " could detect no loss and was only killed with its leader",
             Duration.ZERO,
             () -> both.forEach(context::start));
       }
@@ -140,7 +140,6 @@ final class FileCorruption {
               + Cluster.nameOf(leader);
       Path link = link(context, other, corruption.file);
       Files.write(corruption.file, corruption.damaged);
-      Path journal = RequiredFiles.journalOf(corruption.file).orElse(null);
       byte[] originalJournal = journal == null ? new byte[0] : eraseBatches(journal);
       StartOutcome outcome = start(context, other, description);
       if (outcome == StartOutcome.QUARANTINED) {
@@ -203,8 +202,8 @@ final class FileCorruption {
   /** Zeroes everything after the journal's header, and returns the original content. */
   private static byte[] eraseBatches(Path journal) throws IOException {
     byte[] original = Files.readAllBytes(journal);
-    Files.write(
-        journal, Arrays.copyOf(Arrays.copyOf(original, JOURNAL_HEADER_BYTES), original.length));
+    byte[] header = Arrays.copyOf(original, RequiredFiles.JOURNAL_HEADER_BYTES);
+    Files.write(journal, Arrays.copyOf(header, original.length));
     return original;
   }
 

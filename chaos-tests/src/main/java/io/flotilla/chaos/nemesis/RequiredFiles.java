@@ -2,6 +2,7 @@ package io.flotilla.chaos.nemesis;
 
 import io.flotilla.chaos.witness.LogRecords;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -22,6 +23,15 @@ final class RequiredFiles {
 
   /** Offset of the index in the file that records how far a log is durable. */
   private static final int DURABLE_INDEX_OFFSET = 8;
+
+  /** The journal begins with two header slots, each with these three fields. */
+  private static final int JOURNAL_SLOT_BYTES = 4096;
+
+  private static final int JOURNAL_ID_OFFSET = 8;
+  private static final int JOURNAL_START_OFFSET = 16;
+  private static final int JOURNAL_DURABLE_END_OFFSET = 32;
+
+  static final int JOURNAL_HEADER_BYTES = 2 * JOURNAL_SLOT_BYTES;
 
   private static final String SNAPSHOT = ".*/groups/[^/]+/sm/snapshot\\.\\d+_\\d+";
   private static final String LOG = ".*/groups/[^/]+/current/log_(inprogress_)?\\d[^/]*";
@@ -61,6 +71,27 @@ final class RequiredFiles {
     return Files.exists(segment.resolveSibling(JOURNAL_LINK))
         ? Optional.of(groups.resolveSibling("journal"))
         : Optional.empty();
+  }
+
+  /**
+   * Whether the journal's header records a needed batch as durable. For up to half a second after a
+   * checkpoint it does not, and erased batches then look like writes that never reached the disk.
+   */
+  static boolean recordsDurableBatch(Path journal) throws IOException {
+    ByteBuffer header;
+    try (InputStream in = Files.newInputStream(journal)) {
+      header = ByteBuffer.wrap(in.readNBytes(JOURNAL_HEADER_BYTES));
+    }
+    long start = 0;
+    long durableEnd = 0;
+    for (int slot = 0; slot < JOURNAL_HEADER_BYTES; slot += JOURNAL_SLOT_BYTES) {
+      // A process writes the first slot first, so the second may be that of an earlier process.
+      if (header.getLong(slot + JOURNAL_ID_OFFSET) == header.getLong(JOURNAL_ID_OFFSET)) {
+        start = Math.max(start, header.getLong(slot + JOURNAL_START_OFFSET));
+        durableEnd = Math.max(durableEnd, header.getLong(slot + JOURNAL_DURABLE_END_OFFSET));
+      }
+    }
+    return durableEnd > start;
   }
 
   private static List<DurableEntry> entries(Path data, boolean journaled) throws IOException {

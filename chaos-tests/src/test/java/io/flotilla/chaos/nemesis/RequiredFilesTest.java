@@ -11,6 +11,8 @@ import java.util.Objects;
 import java.util.zip.CRC32C;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * A kill can leave a directory in any state, especially after another fault. No state may abort a
@@ -18,6 +20,25 @@ import org.junit.jupiter.api.io.TempDir;
  */
 final class RequiredFilesTest {
   @TempDir private Path data = Path.of("");
+
+  /** The first slot has the journal's ID 1, the start 100 and the durable end 200. */
+  @ParameterizedTest
+  @CsvSource({
+    "1, 0, 100, true", // an older slot
+    "1, 200, 200, false", // a checkpoint has just ended
+    "1, 200, 300, true",
+    "2, 900, 900, true" // a slot of an earlier process
+  })
+  void journalRecordsDurableBatchUnlessCheckpointHasPassedIt(
+      long id, long start, long durableEnd, boolean expected, @TempDir Path raft)
+      throws IOException {
+    ByteBuffer header = ByteBuffer.allocate(8192);
+    header.putLong(8, 1).putLong(16, 100).putLong(32, 200);
+    header.putLong(4096 + 8, id).putLong(4096 + 16, start).putLong(4096 + 32, durableEnd);
+    Path journal = Files.write(raft.resolve("journal"), header.array());
+
+    assertThat(RequiredFiles.recordsDurableBatch(journal)).isEqualTo(expected);
+  }
 
   @Test
   void missingDirectoryHasNoRequiredFiles() throws IOException {
