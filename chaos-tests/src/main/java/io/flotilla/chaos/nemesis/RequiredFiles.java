@@ -74,7 +74,7 @@ final class RequiredFiles {
   }
 
   /**
-   * Whether the journal's header records a needed batch as durable. For up to half a second after a
+   * Whether the journal's header records a needed batch as durable. For about half a second after a
    * checkpoint it does not, and erased batches then look like writes that never reached the disk.
    */
   static boolean recordsDurableBatch(Path journal) throws IOException {
