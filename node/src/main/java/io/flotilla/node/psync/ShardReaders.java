@@ -1,6 +1,7 @@
 package io.flotilla.node.psync;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.heap.ChangePadding;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.proto.changes.ChangeBatch;
@@ -68,7 +69,7 @@ final class ShardReaders implements AutoCloseable {
     this.sources = sources;
     this.lock = lock;
     this.output = output;
-    this.merger = new ChangeMerger(output::write);
+    this.merger = new ChangeMerger(output::write, ChangePadding::of);
     this.queues = environment.pool().open(MemoryUse.CHANGE_MERGES);
     startIndexes.forEach(this::start);
   }

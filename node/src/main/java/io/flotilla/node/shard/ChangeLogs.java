@@ -1,9 +1,11 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.ChangePadding;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.proto.changes.Change;
 import io.flotilla.proto.changes.ChangeBatch;
 import io.flotilla.proto.changes.EntryChanges;
 import io.flotilla.proto.nodes.RecordChangesRequest;
@@ -162,7 +164,11 @@ public final class ChangeLogs {
   }
 
   private static long bytesOf(EntryChanges entry) {
-    return OBJECT_BYTES * (1L + entry.getChangesCount()) + entry.getSerializedSize();
+    long bytes = (long) OBJECT_BYTES + entry.getSerializedSize();
+    for (Change change : entry.getChangesList()) {
+      bytes += OBJECT_BYTES + ChangePadding.of(change);
+    }
+    return bytes;
   }
 
   /** The records of one replica. Its methods are called on the shard loop. */
@@ -246,7 +252,8 @@ public final class ChangeLogs {
       if (entry.getChangesCount() == 0) {
         return;
       }
-      while (!tryReserve(bytesOf(entry))) {
+      long entryBytes = bytesOf(entry);
+      while (!tryReserve(entryBytes)) {
         Log largest =
             logs.values().stream().max(Comparator.comparingLong(log -> log.bytes)).orElse(this);
         if (largest.entries.isEmpty()) {
@@ -255,7 +262,7 @@ public final class ChangeLogs {
         }
         largest.lose(largest.entries.firstKey(), "unread changes did not fit in the free memory");
       }
-      bytes += bytesOf(entry);
+      bytes += entryBytes;
       entries.put(entry.getIndex(), entry);
     }
 

@@ -16,6 +16,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Consumer;
+import java.util.function.ToLongFunction;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -70,6 +71,7 @@ public final class ChangeMerger {
   }
 
   private final Consumer<ByteString> output;
+  private final ToLongFunction<Change> paddingBytes;
   private final Map<String, Shard> shards = new TreeMap<>();
 
   /** The transactions that the snapshot has in full, although some COMMITs follow it. */
@@ -80,8 +82,14 @@ public final class ChangeMerger {
 
   private long queuedBytes;
 
-  public ChangeMerger(Consumer<ByteString> output) {
+  /**
+   * Creates a merger without shards.
+   *
+   * @param paddingBytes the heap that a change's arrays occupy beyond their lengths
+   */
+  public ChangeMerger(Consumer<ByteString> output, ToLongFunction<Change> paddingBytes) {
     this.output = output;
+    this.paddingBytes = paddingBytes;
   }
 
   /**
@@ -147,14 +155,18 @@ public final class ChangeMerger {
       shard.parts.put(change.getPart().getTransaction(), change.getPart());
     }
     shard.queue.add(new Queued(index, change));
-    queuedBytes += CHANGE_BYTES + change.getSerializedSize();
+    queuedBytes += bytesOf(change);
+  }
+
+  private long bytesOf(Change change) {
+    return CHANGE_BYTES + change.getSerializedSize() + paddingBytes.applyAsLong(change);
   }
 
   /** Returns whether any change has left the shard's queue. */
   private boolean drain(Shard shard) {
     int before = shard.queue.size();
     while (!shard.queue.isEmpty() && tryWrite(shard, shard.queue.element().change)) {
-      queuedBytes -= CHANGE_BYTES + shard.queue.remove().change.getSerializedSize();
+      queuedBytes -= bytesOf(shard.queue.remove().change);
     }
     return shard.queue.size() < before;
   }

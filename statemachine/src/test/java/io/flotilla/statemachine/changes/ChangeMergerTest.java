@@ -12,8 +12,11 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class ChangeMergerTest {
+  private static final long PADDING_BYTES = 1 << 20;
+
   private final List<String> written = new ArrayList<>();
-  private final ChangeMerger merger = new ChangeMerger(bytes -> written.add(bytes.toStringUtf8()));
+  private final ChangeMerger merger =
+      new ChangeMerger(bytes -> written.add(bytes.toStringUtf8()), change -> PADDING_BYTES);
 
   private void receive(String shard, Change.Builder change) {
     EntryChanges.Builder entry =
@@ -37,5 +40,17 @@ final class ChangeMergerTest {
     receive("c", Change.newBuilder().setCommands(ByteString.copyFromUtf8("write")));
 
     assertThat(written).containsExactly("write");
+  }
+
+  @Test
+  void changesCountWithTheirPaddingWhileTheyWait() {
+    List.of("a", "b").forEach(shard -> merger.addShard(shard, -1));
+    receive("b", Change.newBuilder().setArrived(move(1)));
+    receive("b", Change.newBuilder().setCommands(ByteString.copyFromUtf8("write")));
+    assertThat(merger.queuedBytes()).isBetween(2 * PADDING_BYTES, 3 * PADDING_BYTES);
+
+    receive("a", Change.newBuilder().setFrozen(move(1)));
+
+    assertThat(merger.queuedBytes()).isZero();
   }
 }

@@ -60,7 +60,7 @@ final class ChangeStreamSimulationTest {
     final ModelReplica replica = new ModelReplica();
     final Map<String, Queue<EntryChanges>> unread = new TreeMap<>();
     final Change.@Nullable KindCase dropped;
-    ChangeMerger merger = new ChangeMerger(this::replicate);
+    ChangeMerger merger = new ChangeMerger(this::replicate, change -> 1);
     @Nullable BooleanSupplier move;
 
     /** Whether the accounts may differ in sum, because one shard has been flushed alone. */
@@ -238,7 +238,7 @@ final class ChangeStreamSimulationTest {
     void restartAtSnapshot() {
       start(transfer());
       cluster.deliverUnless(message -> message.kind() == TransactionStep.Kind.COMMIT);
-      ChangeMerger next = new ChangeMerger(this::replicate);
+      ChangeMerger next = new ChangeMerger(this::replicate, change -> 1);
       for (SimulatedShard shard : cluster.members) {
         shard.assertReplicasAgree();
         next.addShard(shard.id.hex(), shard.leader.appliedIndex());
