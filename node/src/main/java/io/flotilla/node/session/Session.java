@@ -69,6 +69,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   private boolean blockedInShard;
   private boolean closed;
   private boolean hasTracked;
+  private boolean hasAwaitedRoutes;
   private @Nullable CompletableFuture<Boolean> drained;
 
   /** Arrival time of the requests in the current pass over the socket; 0 until it is needed. */
@@ -299,7 +300,9 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     if (parked != null) {
       parked.close();
     }
-    context.router().stopWaiting(routeWaiter);
+    if (hasAwaitedRoutes) { // The router is locked while it rebuilds the routes.
+      context.router().stopWaiting(routeWaiter);
+    }
     context.clients().unregister(this);
     notifyDrained();
   }
@@ -396,6 +399,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
   /** Rechecks the waiting requests at the first change of these routes. */
   void awaitRouteChange(RouteTable seen) {
     if (!closed) {
+      hasAwaitedRoutes = true;
       context.router().onChange(seen, routeWaiter);
     }
   }
