@@ -20,8 +20,6 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * MONITOR. At the plain port it shows the commands of all nodes.
@@ -33,7 +31,6 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 public final class MonitorCommand implements CommandFeature {
-  private static final Logger log = LoggerFactory.getLogger(MonitorCommand.class);
   private static final long RENEWAL_NANOS = TimeUnit.SECONDS.toNanos(1);
   private static final Reply IN_TRANSACTION =
       Reply.error("ERR MONITOR isn't allowed for DENY BLOCKING client");
@@ -137,11 +134,7 @@ public final class MonitorCommand implements CommandFeature {
       return;
     }
     if (lines.isEmpty()) {
-      log.warn(
-          "disconnecting a monitor because another node could not send all its commands: client={}",
-          monitor.connection().remote());
-      monitor.context().counters().outputLimitDisconnections.increment();
-      monitor.kill();
+      monitor.disconnectMonitor("another node could not send all its commands");
     } else {
       lines.forEach(monitor::queuePush);
       monitor.flushPushes();

@@ -49,12 +49,12 @@ final class Monitor {
   }
 
   /** Disconnects all monitors of this node's commands, because a line was lost. */
-  static void disconnectAll(SessionContext context) {
+  static void disconnectAll(SessionContext context, String cause) {
     RemoteMonitors remote = context.clients().remoteMonitors();
     if (remote != null) {
       remote.disconnect();
     }
-    context.clients().monitors().forEach(monitor -> monitor.monitorLines().disconnect());
+    context.clients().monitors().forEach(monitor -> monitor.disconnectMonitor(cause));
   }
 
   /** Formats a command. */

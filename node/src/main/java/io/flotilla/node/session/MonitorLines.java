@@ -20,6 +20,8 @@ final class MonitorLines {
   /** The monitor is disconnected if more than this would wait, or more than the pool has. */
   static final long MAX_BYTES = 32 << 20;
 
+  static final String NO_MEMORY = "its lines do not fit in memory";
+
   /** A monitor that keeps up does not depend on the pool, so that it works on a full node. */
   private static final long MIN_BYTES = 256 << 10;
 
@@ -39,7 +41,7 @@ final class MonitorLines {
   /** Queues a line that counts as this much text, or else disconnects the monitor. */
   synchronized void add(Reply line, long textBytes) {
     if (disconnected || !tryReserve(LINE_BYTES + textBytes)) {
-      disconnect();
+      disconnect(NO_MEMORY);
       return;
     }
     lines.add(line);
@@ -58,12 +60,11 @@ final class MonitorLines {
   }
 
   /** Drops the waiting lines and closes the connection, because a monitor must not miss a line. */
-  synchronized void disconnect() {
+  synchronized void disconnect(String cause) {
     if (!disconnected) {
       disconnected = true;
       log.warn(
-          "disconnecting a monitor because its lines do not fit in memory: client={}",
-          monitor.connection().remote());
+          "disconnecting a monitor because {}: client={}", cause, monitor.connection().remote());
       var unused = take();
       monitor.context().clients().stopMonitor(monitor);
       monitor.context().counters().outputLimitDisconnections.increment();

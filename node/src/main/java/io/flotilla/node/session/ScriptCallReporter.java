@@ -69,14 +69,14 @@ public final class ScriptCallReporter implements ScriptCallListener {
       }
     }
     if (report.linesLost()) {
-      Monitor.disconnectAll(context);
+      Monitor.disconnectAll(context, "the leader could not send all calls of a script");
     }
   }
 
   private void show(int database, byte[][] argv) {
     long bytes = Monitor.quotedBytes(argv);
     if (bytes > MonitorLines.MAX_BYTES) {
-      Monitor.disconnectAll(context);
+      Monitor.disconnectAll(context, MonitorLines.NO_MEMORY);
     } else {
       Monitor.show(context, Monitor.line(context.wallMicros(), database, "lua", argv), bytes);
     }

@@ -743,6 +743,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return Objects.requireNonNull(monitorLines);
   }
 
+  /** Disconnects a client that has run MONITOR. The cause is a clause for a log line. */
+  public void disconnectMonitor(String cause) {
+    monitorLines().disconnect(cause);
+  }
+
   /** Restores the settings of a new connection (RESET). */
   public void reset() {
     transactions.end();
