@@ -250,6 +250,7 @@ final class LoadClients implements Closeable {
           String key = TAGS.get(tag) + name + ":" + uniqueKeys.incrementAndGet();
           yield key + "-".repeat(NAME_BYTES - key.length());
         }
+        case "$long" -> Case.TAG + value;
         case "$value" -> value;
         case "$eighth" -> eighth;
         case "$source" -> "return #'" + value + "' + " + uniqueKeys.incrementAndGet();

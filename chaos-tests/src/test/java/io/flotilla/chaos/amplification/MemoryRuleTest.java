@@ -75,6 +75,16 @@ final class MemoryRuleTest {
         new MemoryEpisode(nCopies(3, 256), 3, 5, 100_000, phases, false, 1), directory);
   }
 
+  /** One shard has all waiters, so that the reservations of a leader do not hide a follower's. */
+  @Test
+  @Tag("soak")
+  void longNamesOfBlockedClientsStayWithinTheirReservations() throws IOException {
+    Load load = new Load(Workload.BLOCKED_MOVE, 1 << 20, 90, Pace.PROMPT, false);
+    Phase phase = new Phase(List.of(load), nCopies(3, Event.NOTHING), WAITERS);
+    EpisodeRunner.run(
+        new MemoryEpisode(nCopies(3, 512), 3, 5, 100_000, List.of(phase), false, 1), directory);
+  }
+
   private static Phase phase(Load load, UseLoad use) {
     return new Phase(List.of(load), List.of(Event.NOTHING), use);
   }

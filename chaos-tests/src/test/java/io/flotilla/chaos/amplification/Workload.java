@@ -1,5 +1,6 @@
 package io.flotilla.chaos.amplification;
 
+import io.flotilla.testing.amplification.Case;
 import java.util.List;
 
 /**
@@ -11,6 +12,7 @@ import java.util.List;
  *   $other     such a key on the next shard
  *   $new       a key beside $key that no request has named yet
  *   $names     many such keys, whose names have the load's size in total
+ *   $long      a key on the first shard, whose name has the load's size
  *   $value     a value of the load's size
  *   $eighth    a value of an eighth of that
  *   $source    a script of the load's size that no request has sent yet
@@ -46,6 +48,7 @@ enum Workload {
   SUBSCRIPTIONS(Sizes.SMALL, "", "SUBSCRIBE $names"),
   TRACKING(Sizes.SMALL, "", "HELLO 3; CLIENT TRACKING ON", "MGET $names", ""),
   BLOCKED(Sizes.SMALL, "", "BLPOP $names 0"),
+  BLOCKED_MOVE(Sizes.SMALL, "", "BLMOVE " + Case.TAG + "missing $long LEFT LEFT 0"),
   BEHIND_BLOCKED(Sizes.SMALL, "", "BLPOP $new 0", "ECHO $value", ""),
   NODE_REPLY(Sizes.SMALL, "", "COMMAND DOCS"),
   NAMES(Sizes.NAME, "", "CLIENT SETNAME $value; CLIENT SETINFO lib-name $value", "", "CLIENT LIST"),

@@ -1,12 +1,13 @@
 package io.flotilla.node.heap;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
+import io.flotilla.statemachine.bytes.LongArrays;
 import java.lang.management.ManagementFactory;
 
 /** The heap that arrays occupy, which under G1 can be twice their length. */
 public final class HeapSize {
   /** No shorter array has {@linkplain #paddingOf padding}, whatever the size of a region. */
-  public static final int MIN_PADDED_BYTES = 63 << 10;
+  public static final int MIN_PADDED_BYTES = LongArrays.MIN_BYTES;
 
   private static final int HEADER_BYTES = 16;
 

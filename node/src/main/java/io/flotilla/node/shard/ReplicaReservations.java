@@ -1,5 +1,6 @@
 package io.flotilla.node.shard;
 
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
@@ -54,8 +55,8 @@ final class ReplicaReservations {
 
   /** Follows a change. A leader also has each waiter's request and the run that brought it. */
   void update() {
-    waiters.set(closed ? 0 : machine.waiterBytes() + 2 * blocked.bytes());
-    locks.set(closed ? 0 : machine.transactions().bytes());
+    waiters.set(closed ? 0 : machine.waiterBytes(HeapSize::paddingOf) + 2 * blocked.bytes());
+    locks.set(closed ? 0 : machine.transactions().bytes(HeapSize::paddingOf));
     keptReplies.set(closed ? 0 : machine.keptReplies().bytes());
     scripts.set(closed ? 0 : machine.scriptBytes());
   }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.bytes.LongArrays;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
@@ -15,6 +16,7 @@ import java.util.Map;
 import java.util.NavigableMap;
 import java.util.SortedMap;
 import java.util.TreeMap;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -92,6 +94,7 @@ final class OpenTransactions {
   private final NavigableMap<TransactionId, CommitRecord> records = new TreeMap<>();
   private final NavigableMap<DatabaseKey, Holder> byKey = new TreeMap<>();
   private final @Nullable Holder[] ofDatabase = new Holder[Databases.COUNT];
+  private final LongArrays longArrays = new LongArrays();
   private long bytes;
 
   /** The number of locked keys in each slot of database 0 that has any. */
@@ -210,6 +213,7 @@ final class OpenTransactions {
         countInSlot(key, 1);
         holder.bytes += OVERHEAD_BYTES + key.key().length;
         bytes += OVERHEAD_BYTES + key.key().length;
+        longArrays.add(key.key());
       }
     }
     holder.databases |= databases;
@@ -229,6 +233,7 @@ final class OpenTransactions {
     for (DatabaseKey key : holder.keys) {
       byKey.remove(key);
       countInSlot(key, -1);
+      longArrays.remove(key.key());
     }
     bytes -= holder.bytes;
     setHolder(holder.databases, null);
@@ -245,16 +250,25 @@ final class OpenTransactions {
   void addRecord(TransactionId id, CommitRecord record) {
     records.put(id, record);
     bytes += record.bytes();
+    record.effects.values().forEach(each -> longArrays.add(each.bytes()));
   }
 
   void forget(TransactionId id) {
     CommitRecord record = records.remove(id);
-    bytes -= record == null ? 0 : record.bytes();
+    if (record != null) {
+      bytes -= record.bytes();
+      record.effects.values().forEach(each -> longArrays.remove(each.bytes()));
+    }
   }
 
   /** The approximate memory of all locks and records. */
   long bytes() {
     return bytes;
+  }
+
+  /** The {@linkplain LongArrays padding} of those, which {@link #bytes} does not include. */
+  long paddingBytes(LongUnaryOperator paddingOfArray) {
+    return longArrays.paddingBytes(paddingOfArray);
   }
 
   List<OpenTransaction> describe(long appliedIndex) {

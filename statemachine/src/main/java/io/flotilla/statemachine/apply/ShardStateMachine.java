@@ -41,6 +41,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.Function;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -664,9 +665,9 @@ public final class ShardStateMachine {
     executor.writeCallListener(listener);
   }
 
-  /** The approximate heap that the blocked clients use. */
-  public long waiterBytes() {
-    return state.blocked.waiters.heapBytes();
+  /** The approximate heap that the blocked clients use, given the padding of an array. */
+  public long waiterBytes(LongUnaryOperator paddingOfArray) {
+    return state.blocked.waiters.heapBytes(paddingOfArray);
   }
 
   /** Whether this client is blocked. Its ID is not useful on another replica. */

@@ -28,6 +28,7 @@ import io.flotilla.statemachine.transactions.TransactionStep;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -76,9 +77,11 @@ public final class TransactionParticipant {
     return !state.transactions.isEmpty() || !state.transactions.records().isEmpty();
   }
 
-  /** The memory of locks, records and copies. */
-  public long bytes() {
-    return evaluator.copyBytes() + state.transactions.bytes();
+  /** The memory of locks, records and copies, given the padding of an array. */
+  public long bytes(LongUnaryOperator paddingOfArray) {
+    return evaluator.copyBytes()
+        + state.transactions.bytes()
+        + state.transactions.paddingBytes(paddingOfArray);
   }
 
   /** Sets the memory of locks, records and copies above which evaluations are refused. */

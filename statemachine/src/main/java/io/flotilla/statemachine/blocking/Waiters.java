@@ -2,6 +2,7 @@ package io.flotilla.statemachine.blocking;
 
 import io.flotilla.statemachine.blocking.Waiter.Name;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.LongArrays;
 import io.flotilla.statemachine.command.BlockingCondition;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -14,6 +15,8 @@ import java.util.List;
 import java.util.NavigableSet;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,6 +50,7 @@ public final class Waiters {
   private final RetryTimes retryTimes = new RetryTimes();
   private final ArrayDeque<DatabaseKey> ready = new ArrayDeque<>();
   private final TreeSet<DatabaseKey> isReady = new TreeSet<>();
+  private final LongArrays longArrays = new LongArrays();
   private long waiterBytes;
 
   /**
@@ -67,9 +71,19 @@ public final class Waiters {
     return all.isEmpty();
   }
 
-  /** The approximate heap that it uses. */
-  public long heapBytes() {
-    return waiterBytes + (long) QUEUE_BYTES * queuesByKey.size();
+  /** The approximate heap that it uses, given the {@linkplain LongArrays padding} of an array. */
+  public long heapBytes(LongUnaryOperator paddingOfArray) {
+    return waiterBytes
+        + (long) QUEUE_BYTES * queuesByKey.size()
+        + longArrays.paddingBytes(paddingOfArray);
+  }
+
+  /** After a restore, the keys are copies of the arguments. */
+  private static void forEachArray(Waiter waiter, Consumer<byte[]> action) {
+    for (byte[] argument : waiter.condition().retryArgv()) {
+      action.accept(argument);
+    }
+    waiter.condition().keys().forEach(action);
   }
 
   /** Whether a client is blocked on this key. */
@@ -108,6 +122,7 @@ public final class Waiters {
   public void add(Waiter waiter) {
     all.put(waiter.name(), waiter);
     waiterBytes += waiter.heapBytes();
+    forEachArray(waiter, longArrays::add);
     countArguments(waiter, 1);
     retryTimes.set(waiter, waiter.condition().retryAtMillis());
     for (DatabaseKey key : waiter.keys()) {
@@ -133,6 +148,7 @@ public final class Waiters {
     if (waiter != null) {
       retryTimes.remove(name);
       waiterBytes -= waiter.heapBytes();
+      forEachArray(waiter, longArrays::remove);
       countArguments(waiter, -1);
       for (DatabaseKey key : waiter.keys()) {
         removeFromKey(key, name);

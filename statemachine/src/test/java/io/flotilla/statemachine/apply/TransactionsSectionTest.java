@@ -221,6 +221,20 @@ final class TransactionsSectionTest {
         .hasMessageContaining(reason);
   }
 
+  @Test
+  void longKeysAndEffectsCountWithTheirPaddingUntilReleased() {
+    ShardState state = empty();
+    lock(state, 1, 0, "k".repeat(100_000));
+    lock(state, 1, 0, "short");
+    record(state, 2, new byte[200_000]);
+    assertThat(state.transactions.paddingBytes(length -> length)).isEqualTo(300_000);
+
+    state.transactions.unlock(requireNonNull(state.transactions.holder(id(1))));
+    state.transactions.forget(id(2));
+
+    assertThat(state.transactions.paddingBytes(length -> length)).isZero();
+  }
+
   /** A snapshot with a holder of the whole shard and any other could not be restored. */
   @Test
   void lastOfAllDatabasesConflictsWithAHolderWithoutKeys() {

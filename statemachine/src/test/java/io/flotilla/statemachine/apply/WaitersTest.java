@@ -110,6 +110,18 @@ final class WaitersTest {
   }
 
   @Test
+  void longArgumentsCountWithTheirPaddingUntilServed() {
+    String move = "BLMOVE {q}start {q}" + "x".repeat(100_000) + " LEFT LEFT 0";
+    run(move, move);
+    assertThat(machine.waiterBytes(length -> length) - machine.waiterBytes(length -> 0))
+        .isEqualTo(2 * 100_003);
+
+    run("RPUSH {q}start a b");
+
+    assertThat(machine.waiterBytes(length -> length)).isZero();
+  }
+
+  @Test
   void nonEmptyKeyDoesNotBlock() {
     assertThat(run("RPUSH a 1", "BRPOP b a 0", "ZADD z 2 m", "BZPOPMAX z 0"))
         .containsExactly("1", "[\"a\", \"1\"]", "1", "[\"z\", \"m\", 2.0]");
