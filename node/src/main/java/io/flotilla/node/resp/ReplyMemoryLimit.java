@@ -270,7 +270,7 @@ public final class ReplyMemoryLimit {
     void add(Reply reply) {
       long own = ReplyParts.ownLength(reply);
       length += own;
-      bytes += ReplySize.ELEMENT_BYTES;
+      bytes += ReplySize.ELEMENT_BYTES + ReplyParts.extraBytes(reply);
       Object string = ReplyParts.string(reply);
       int stringLength = ReplyParts.stringLength(reply);
       if (string == null) {

@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -10,6 +11,12 @@ import org.jspecify.annotations.Nullable;
 public final class ReplyParts {
   /** A type byte, a short length and two line ends. */
   private static final int FRAMING_BYTES = 8;
+
+  /** Headers of 12 bytes, as before JDK 25, and the alignment of the array. */
+  private static final int STRING_EXTRA_BYTES = 12;
+
+  /** The list, and the unused slots of its initial capacity. */
+  private static final int AGGREGATE_EXTRA_BYTES = 60;
 
   private ReplyParts() {}
 
@@ -60,16 +67,26 @@ public final class ReplyParts {
 
   /** The heap that a reply occupies, given its size by content. Pages have no padding. */
   public static long heapBytes(Reply reply, long contentBytes) {
-    if (contentBytes < HeapSize.MIN_PADDED_BYTES) {
-      return contentBytes;
+    return contentBytes + bytesBeyondContent(reply);
+  }
+
+  private static long bytesBeyondContent(Reply reply) {
+    long bytes = extraBytes(reply);
+    if (string(reply) instanceof byte[] array) {
+      return bytes + HeapSize.paddingOf(array.length);
     }
-    long[] bytes = {contentBytes};
-    forEachString(
-        reply,
-        each ->
-            bytes[0] +=
-                string(each) instanceof byte[] array ? HeapSize.paddingOf(array.length) : 0);
-    return bytes[0];
+    for (Reply element : elements(reply)) {
+      bytes += bytesBeyondContent(element);
+    }
+    return bytes;
+  }
+
+  /** The overhead of one element's objects beyond {@link ReplySize#ELEMENT_BYTES}. */
+  static int extraBytes(Reply reply) {
+    if (stringLength(reply) >= 0) {
+      return STRING_EXTRA_BYTES;
+    }
+    return elements(reply).isEmpty() ? 0 : AGGREGATE_EXTRA_BYTES;
   }
 
   /** The length of a reply without its elements. */

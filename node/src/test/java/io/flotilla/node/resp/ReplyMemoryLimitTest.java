@@ -2,14 +2,21 @@ package io.flotilla.node.resp;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.management.ThreadMXBean;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.testing.TestSeed;
+import java.lang.management.ManagementFactory;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.SplittableRandom;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** Encoded replies stay within the direct memory, however much heap is free. */
+/** Unsent replies reserve the heap that they occupy, and stay within the direct memory. */
 final class ReplyMemoryLimitTest {
   @Test
   void repliesCountSharedPagesOnceAndWithoutPadding() {
@@ -24,6 +31,42 @@ final class ReplyMemoryLimitTest {
     memory.release(first);
     memory.release(second);
     assertThat(pool.reservedBytes()).isZero();
+  }
+
+  @ParameterizedTest
+  @CsvSource({"1, 0", "1, 1", "1, 3", "2, 1", "2, 4", "3, 2", "10, 1", "10, 2"})
+  void repliesOfShortStringsReserveWhatTheyOccupy(int width, int depth) {
+    ThreadMXBean threads = (ThreadMXBean) ManagementFactory.getThreadMXBean();
+    SplittableRandom random = new SplittableRandom(TestSeed.get());
+    var unused = tree(random, width, 1); // Loading classes allocates too.
+    int count = 2000;
+    long before = threads.getCurrentThreadAllocatedBytes();
+    List<Reply> trees = new ArrayList<>(count);
+    for (int i = 0; i < count; i++) {
+      trees.add(tree(random, width, depth));
+    }
+    long occupied = threads.getCurrentThreadAllocatedBytes() - before;
+    Reply reply = Reply.array(trees);
+    MemoryPool pool = new MemoryPool(1 << 30);
+
+    var unusedHeld = new ReplyMemoryLimit(pool).hold(reply);
+
+    assertThat(pool.reservedBytes()).as("at its connection").isBetween(occupied, 2 * occupied);
+    assertThat(ReplyParts.heapBytes(reply, ReplySize.of(reply)))
+        .as("behind another reply")
+        .isBetween(occupied, 2 * occupied);
+  }
+
+  /** Up to a width of 10, no list grows, so the reply retains all that this allocates. */
+  private static Reply tree(SplittableRandom random, int width, int depth) {
+    if (depth == 0) {
+      return Reply.bulk(new byte[random.nextInt(1, 24)]);
+    }
+    List<Reply> elements = new ArrayList<>();
+    for (int i = 0; i < width; i++) {
+      elements.add(tree(random, width, depth - 1));
+    }
+    return Reply.array(elements);
   }
 
   @ParameterizedTest
