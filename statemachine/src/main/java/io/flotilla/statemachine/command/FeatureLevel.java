@@ -273,7 +273,7 @@ public final class FeatureLevel {
   public static final int METERED_STEPS = 6;
 
   /** The newest level that this version supports. */
-  public static final int NEWEST = 6;
+  public static final int NEWEST = 7;
 
   private FeatureLevel() {}
 
