@@ -24,6 +24,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is unfit to lead: {{ $labels.cause }}. Repair its disk or network."
           manual: docs/troubleshooting.md#a-node-is-unfit-to-lead
+      - alert: FlotillaNodeClockOff
+        expr: abs(flotilla_clock_offset_seconds) > 5
+        for: 15s
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a wrong clock, and does not lead. Synchronize its host with NTP."
+          manual: docs/troubleshooting.md#a-clock-is-off
+      - alert: FlotillaShardClockOff
+        expr: max by (job, shard) (abs(flotilla_shard_clock_offset_seconds)) > 5
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shard {{ $labels.shard }} expires keys by a wrong clock. Check the hosts' clocks, and run flotilla reset-clocks."
+          manual: docs/troubleshooting.md#a-clock-is-off
       - alert: FlotillaShardWithoutLeader
         expr: max by (job, shard) (flotilla_shard_leading) < 1
         for: 15s

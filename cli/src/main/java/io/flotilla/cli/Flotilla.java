@@ -23,6 +23,7 @@ import io.flotilla.cli.command.MembershipCommand;
 import io.flotilla.cli.command.MigrationCommand;
 import io.flotilla.cli.command.NodeCommand;
 import io.flotilla.cli.command.OperationCommands;
+import io.flotilla.cli.command.ResetClocksCommand;
 import io.flotilla.cli.command.RestartCommand;
 import io.flotilla.cli.command.RestoreCommand;
 import io.flotilla.cli.command.TopologyCommand;
@@ -95,6 +96,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(
                 new CommandLine(new TransactionCommands.Show(context))
                     .addSubcommand(new TransactionCommands.Discard(context)))
+            .addSubcommand(new ResetClocksCommand(context))
             .addSubcommand(new ChangeCommands.VerifyCommand(context))
             .addSubcommand(new ChangeCommands.TransferLeaderCommand(context))
             .addSubcommand(new ChangeCommands.SnapshotCommand(context))

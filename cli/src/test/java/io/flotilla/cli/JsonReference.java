@@ -26,6 +26,7 @@ import io.flotilla.proto.admin.TransferLeaderResponse;
 import io.flotilla.proto.admin.UpgradeStatus;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.archiving.ArchiveStatus;
+import io.flotilla.proto.clocks.ResetClocksResponse;
 import io.flotilla.proto.follow.FollowReport;
 import io.flotilla.proto.follow.LeaveReport;
 import io.flotilla.proto.json.JsonMapping;
@@ -67,6 +68,7 @@ final class JsonReference {
               "rebalance"),
           document(TransactionReport.getDescriptor(), "transactions"),
           document(DiscardTransactionResponse.getDescriptor(), "transactions discard"),
+          document(ResetClocksResponse.getDescriptor(), "reset-clocks"),
           document(VerifyResponse.getDescriptor(), "verify"),
           document(TransferLeaderResponse.getDescriptor(), "transfer-leader"),
           document(TakeSnapshotResponse.getDescriptor(), "snapshot"),

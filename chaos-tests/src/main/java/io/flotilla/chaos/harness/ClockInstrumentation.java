@@ -8,15 +8,12 @@ import java.util.List;
  * SeededFault}, because releases have no such hook. (Under libfaketime, the nodes' JVMs stalled for
  * most of a minute.)
  *
- * <p>The offset affects everything that uses wall-clock time: the leader's timestamps, which drive
- * key expiration, and the replies of TIME and CLIENT. Timeouts and elections use {@code nanoTime},
- * which cannot be set.
+ * <p>The offset affects the node's vote on the cluster's time, and its leases. Timeouts and
+ * elections use {@code nanoTime}, which cannot be set.
  */
 final class ClockInstrumentation {
   private static final String CLOCKS =
       "node/src/main/java/io/flotilla/node/shard/hooks/Clocks.java";
-  private static final String CLIENT_SERVER =
-      "node/src/main/java/io/flotilla/node/server/ClientServer.java";
 
   private ClockInstrumentation() {}
 
@@ -56,10 +53,6 @@ final class ClockInstrumentation {
                 }
               }
             """
-                .formatted(NodeProcesses.CLOCK)),
-        new SeededFault.Edit(
-            CLIENT_SERVER,
-            "            System::currentTimeMillis,",
-            "            io.flotilla.node.shard.hooks.Clocks.SYSTEM.wallMillis(),"));
+                .formatted(NodeProcesses.CLOCK)));
   }
 }

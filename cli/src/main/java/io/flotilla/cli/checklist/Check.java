@@ -13,7 +13,7 @@ public enum Check {
   ZONES("scaling.md#spread-replicas-across-zones"),
   MEMBERS("consistency.md#failure-model"),
   VERSION("upgrading.md#finalize-the-upgrade"),
-  CLOCKS("production.md#checklist"),
+  CLOCKS("troubleshooting.md#a-clock-is-off"),
   MEMORY("memory.md#size-the-heap"),
   DISK("production.md#disk"),
   FSYNC("production.md#disk"),

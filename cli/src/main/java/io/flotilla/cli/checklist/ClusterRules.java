@@ -26,7 +26,7 @@ final class ClusterRules {
   /** A synchronized clock is off by much less. */
   private static final long CLOCK_TARGET_MILLIS = 500;
 
-  /** From this skew on, nodes raise an alarm, and the archive ignores the clock. */
+  /** From this skew on, a node does not lead, and a shard needs a reset. */
   private static final long CLOCK_ALARM_MILLIS = 5_000;
 
   /** The beginnings of the warnings of a status that other checks report. */
@@ -171,10 +171,24 @@ final class ClusterRules {
             .toList();
     NodeStatus median =
         measured.isEmpty() ? NodeStatus.getDefaultInstance() : measured.get(measured.size() / 2);
-    return NodeRules.each(
-        status,
-        node -> clock(node, median),
-        node -> -Math.abs(node.getClock().getMillis() - median.getClock().getMillis()));
+    List<Finding> findings =
+        new ArrayList<>(
+            NodeRules.each(
+                status,
+                node -> clock(node, median),
+                node -> -Math.abs(node.getClock().getMillis() - median.getClock().getMillis())));
+    status.getShardsList().stream()
+        .filter(shard -> Math.abs(shard.getClockAheadMillis()) > CLOCK_ALARM_MILLIS)
+        .forEach(shard -> findings.add(shardClock(shard)));
+    return findings;
+  }
+
+  private static Finding shardClock(ShardStatus shard) {
+    long ahead = shard.getClockAheadMillis();
+    return Finding.failure(
+        "shard %d is %d ms %s the median"
+            .formatted(shard.getNumber(), Math.abs(ahead), ahead > 0 ? "ahead of" : "behind"),
+        "Run `flotilla reset-clocks` once the hosts' clocks are right.");
   }
 
   private static Finding clock(NodeStatus node, NodeStatus median) {

@@ -217,6 +217,13 @@ final class ChecklistTest {
   }
 
   @Test
+  void shardWhoseClockIsOffFailsAlthoughTheNodesAgree() {
+    status.getShardsBuilder(0).setClockAheadMillis(7_200_000);
+
+    assertResult(Check.CLOCKS, Result.FAILURE, "7200000 ms ahead of the median");
+  }
+
+  @Test
   void clocksAreUnknownThroughAnOlderNode() {
     status.getNodesBuilderList().forEach(NodeStatus.Builder::clearClock);
 

@@ -153,7 +153,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
             nodeRpc, grpc, new ReplicaDigests(grpc, executor), executor, checks);
     this.settings = new ConfigHandlers(node.settings());
     this.draining = new NodeDrain(node.membership(), nodeRpc);
-    SlotOperations records = new SlotOperations(clients.migration(), System::currentTimeMillis);
+    SlotOperations records = new SlotOperations(clients.migration(), clients.clock()::nowMillis);
     this.operations =
         new OperationHandlers(
             records,
@@ -449,7 +449,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                               clients.leaders().load(cluster, group, request, LOAD_TIMEOUT),
                           () -> ClusterViewBuilder.of(cluster.state().get()),
                           node.imports().commandBytesMax(),
-                          System::currentTimeMillis,
+                          clients.clock()::nowMillis,
                           executor,
                           output)
                       .withElementsUpTo(node.imports().elementBytesMax())
@@ -516,7 +516,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                     new BackupRpcClient(clients.grpc()),
                     executor,
                     node.status().identity().getVersion(),
-                    System::currentTimeMillis,
+                    clients.clock()::nowMillis,
                     parts)
                 .run();
             outcome = EventKind.EVENT_KIND_BACKUP_DONE;

@@ -22,6 +22,7 @@ import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import io.flotilla.proto.nodes.LocalStatusResponse;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.SlotRanges;
 import io.flotilla.statemachine.metadata.TopologySteps;
 import io.flotilla.statemachine.settings.ClusterSettings;
@@ -112,6 +113,8 @@ final class ClusterStatuses {
                     + " s despite pending entries: "
                     + shard.getSlotCount()
                     + " slots accept no writes"));
+      } else if (lacksTime(shard.getGroup())) {
+        down.add(ClockProblems.unknown(shard));
       } else if (hasLeader(shard.getGroup())) {
         served += shard.getSlotCount();
       } else {
@@ -172,6 +175,10 @@ final class ClusterStatuses {
                         + shard.getNumber()
                         + " is missing replicas, which will be added when nodes are available")));
     degraded.addAll(inconsistentSkips());
+    // A problem would stop the rolling upgrade that makes the reset available.
+    boolean canResetClocks = state.getFeatureLevel() >= FeatureLevel.CLOCK_RESET;
+    List<Problem> skewed = ClockProblems.skewed(shards);
+    degraded.addAll(canResetClocks ? skewed : List.of());
     Health health =
         down.isEmpty()
             ? degraded.isEmpty() ? Health.HEALTH_OK : Health.HEALTH_DEGRADED
@@ -196,6 +203,7 @@ final class ClusterStatuses {
                 .map(remedy -> withoutQuorum.isEmpty() ? remedy : Remedies.withoutQuorum(remedy))
                 .toList())
         .addAllWarnings(LayoutWarnings.of(state))
+        .addAllWarnings(canResetClocks ? List.of() : skewed.stream().map(Problem::text).toList())
         .addAllWarnings(CopyWarnings.of(responses.values()))
         .addAllWarnings(
             responses.values().stream()
@@ -319,7 +327,7 @@ final class ClusterStatuses {
             .setEpoch(shard.getEpoch())
             .setPreferredLeaderId(shard.getPreferredLeader())
             .setHealth(
-                !hasLeader(group) || isStuck(group)
+                !hasLeader(group) || isStuck(group) || lacksTime(group)
                     ? Health.HEALTH_DOWN
                     : fullyReplicated && shard.getMissingReplicas() == 0
                         ? Health.HEALTH_OK
@@ -329,6 +337,7 @@ final class ClusterStatuses {
     for (ReplicaStatus replica : group.getReplicasList()) {
       if (replica.getNodeId().equals(group.getLeaderId())) {
         b.setKeys(replica.getKeys()).setKeysUnknown(replica.getKeysUnknown());
+        b.setClockAheadMillis(replica.getClockAheadMillis());
       }
     }
     return b.setSlotCount(slots.size()).build();
@@ -464,6 +473,10 @@ final class ClusterStatuses {
 
   private static long waitsMillis(GroupStatus group) {
     return leading(group).mapToLong(ReplicaStatus::getWaitsMillis).max().orElse(0);
+  }
+
+  private static boolean lacksTime(GroupStatus group) {
+    return leading(group).anyMatch(ReplicaStatus::getTimeUnknown);
   }
 
   /** Whether the group has a leader that commits nothing. */

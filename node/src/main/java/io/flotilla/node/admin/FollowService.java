@@ -19,6 +19,7 @@ import io.flotilla.node.rpc.LeaderRpcClient;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.node.scripts.LibrarySync;
 import io.flotilla.node.search.IndexSync;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.admin.Measure;
 import io.flotilla.proto.admin.MigrationStatus;
 import io.flotilla.proto.follow.CompareKeysRequest;
@@ -66,6 +67,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
   private final LeaderRpcClient leaders;
   private final LiveMigrations migrations;
   private final PlacementRpc placement;
+  private final MajorityClock clock;
   private final ImportHandler imports;
   private final ExecutorService executor;
 
@@ -78,6 +80,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
     this.leaders = clients.leaders();
     this.migrations = new LiveMigrations(leaders);
     this.placement = clients.placement();
+    this.clock = clients.clock();
     this.imports = imports;
     this.executor = executor;
   }
@@ -108,7 +111,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
               .addAllMemoryShortages(memoryShortages(request.getDatabaseBytesList(), state))
               .addAllProblems(
                   SourcePayloads.check(request.getValuesList(), limits(), state.getFeatureLevel()))
-              .setTimeMillis(System.currentTimeMillis())
+              .setTimeMillis(clock.nowMillis())
               .build();
         });
   }
@@ -190,7 +193,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
           return new KeySync(
                   writer(state, request.getFence(), request.getMigrationRun()),
                   limits(),
-                  System::currentTimeMillis)
+                  clock::nowMillis)
               .run(request);
         });
   }
@@ -203,7 +206,7 @@ final class FollowService extends FollowGrpc.FollowImplBase {
           request
               .getValuesList()
               .forEach(value -> checkDatabase(value.getKey().getDatabase(), state));
-          return new KeySync(shards(state, 0, 0), limits(), System::currentTimeMillis)
+          return new KeySync(shards(state, 0, 0), limits(), clock::nowMillis)
               .compareWithReplica(request.getValuesList());
         });
   }

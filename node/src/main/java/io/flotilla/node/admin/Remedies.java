@@ -79,6 +79,17 @@ final class Remedies {
   static final Remedy SKIPPED_ENTRY =
       of("Correct the setting, restart those nodes, and compare the replicas.", "flotilla verify");
 
+  static final Remedy TIME_UNKNOWN =
+      of(
+          "The running nodes are too few to outvote a wrong clock. Correct it, or start the missing"
+              + " nodes.",
+          "flotilla check");
+
+  static final Remedy SHARD_CLOCK =
+      of(
+          "Make sure that the hosts' clocks are right, then reset the shard's clock.",
+          "flotilla reset-clocks");
+
   private Remedies() {}
 
   static Remedy unreachable(NodeStatus node) {

@@ -17,7 +17,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.ObjLongConsumer;
 import java.util.function.UnaryOperator;
 
 /** The cluster as archiving uses it. Thread-safe; every method but {@link #known} blocks. */
@@ -33,10 +32,6 @@ public interface ArchiveCluster {
 
   /** Returns the responses of the nodes that respond in time, by node ID. */
   Map<String, NodeProgress> progress(MetadataState state, ProgressRequest request)
-      throws InterruptedException;
-
-  /** Passes on each node's ID and wall clock as soon as it responds, from any thread. */
-  void readClocks(MetadataState state, ObjLongConsumer<String> readings)
       throws InterruptedException;
 
   /** Calls all nodes in parallel, and returns their responses by node name. */

@@ -1,6 +1,7 @@
 package io.flotilla.node.archive;
 
 import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.timing.MajorityClock;
 import java.time.Duration;
 
 /**
@@ -17,17 +18,6 @@ public record ArchiveContext(
     Clocks clocks,
     ArchiveCounters counters,
     MajorityClock majority) {
-  public ArchiveContext(
-      ArchiveCluster cluster,
-      String nodeId,
-      int addressHash,
-      String release,
-      Clocks clocks,
-      ArchiveCounters counters) {
-    this(
-        cluster, nodeId, addressHash, release, clocks, counters, new MajorityClock(clocks, nodeId));
-  }
-
   long nanoTime() {
     return clocks.nanoTime().getAsLong();
   }

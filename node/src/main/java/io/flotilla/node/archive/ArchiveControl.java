@@ -72,7 +72,6 @@ public final class ArchiveControl {
 
       changeInAnyHistory(state, config -> withSchedule(config, request));
     } else {
-      context.majority().measure(cluster);
       // After an unsafe recovery, shards may know a later generation than the metadata does.
       long generation = Math.max(state.getArchive().getGeneration() + 1, context.nowMillis());
       check.run(keys.marker(generation));

@@ -152,10 +152,9 @@ final class LogUploader {
   }
 
   private long commit(ArchivedLog before) throws IOException, InterruptedException {
-    long skewMillis = shard.clockSkewMillis();
     return shard.commit(now ->
         new LogEntry.Archived(
-            now, before.getGeneration(), true, before.getIndex(), before, skewMillis));
+            now, before.getGeneration(), true, before.getIndex(), before, shard.clockSkewMillis()));
   }
 
   /** Returns whether the store holds only this cluster's history, and otherwise leaves it. */

@@ -79,7 +79,6 @@ public final class NodeArchiver implements AutoCloseable {
   private final ExecutorService taskThreads = Executors.newCachedThreadPool(threads("task"));
   private final SnapshotUploads snapshots;
   private final RetriedTask ending;
-  private final RetriedTask measuring;
   private final Map<GroupId, LogUploader> uploaders = new HashMap<>();
   private @Nullable ArchiveWriter writer;
   private @Nullable HistoryGuard guard;
@@ -104,7 +103,6 @@ public final class NodeArchiver implements AutoCloseable {
     this.snapshots =
         new SnapshotUploads(new BackupPins(pinned), baseThread, SnapshotUploads.newRetries());
     this.ending = new RetriedTask("end its use of the logs", taskThreads, STORE_TIMEOUT, context);
-    this.measuring = new RetriedTask("read the nodes' clocks", taskThreads, STORE_TIMEOUT, context);
   }
 
   private static ThreadFactory threads(String name) {
@@ -147,10 +145,7 @@ public final class NodeArchiver implements AutoCloseable {
   /** A claim needs the metadata group, which may have no quorum when this node becomes a leader. */
   private synchronized void claimEarly() {
     HistoryGuard current = guard;
-    if (current != null
-        && claiming != null
-        && !current.hasClaimed()
-        && context.majority().isMeasured()) {
+    if (current != null && claiming != null && !current.hasClaimed() && knowsTime()) {
       claiming.startIfReady(current::mayWrite);
     }
   }
@@ -191,14 +186,17 @@ public final class NodeArchiver implements AutoCloseable {
       claiming = new RetriedTask("store a claim", taskThreads, STORE_TIMEOUT, context);
       ticking = every(TICK, this::tick);
     }
-    MajorityClock majority = context.majority();
-    if (majority.isMeasurementDue()) {
-      measuring.startIfReady(() -> majority.measure(context.cluster()));
-    }
-    if (majority.isMeasured()) {
+    if (knowsTime()) {
       tickUploaders(state, guard);
       tickCoordinator(state, guard);
     }
+  }
+
+  /** A node that leads has heard from others, unless it is the only voter. */
+  private boolean knowsTime() {
+    return context
+        .majority()
+        .isKnown(() -> host.metadataLeaderTerm() >= 0 || !ledAndArchiving().isEmpty());
   }
 
   private ArchiveWriter newWriter(ArchiveConfig active, ArchiveKeys keys) {
@@ -348,7 +346,6 @@ public final class NodeArchiver implements AutoCloseable {
   public synchronized void close() {
     closed = true;
     ending.cancel();
-    measuring.cancel();
     if (writer != null) {
       endGeneration(writer);
     }

@@ -20,7 +20,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A segment has one clock skew: that of its first {@link LogEntry.Archived} entry, or else that
  * of the previous segment. Leaders commit those entries during an outage too, so a backlog is split
- * where the skew changed, and is dated as if it had been uploaded at once.
+ * where the skew changed, and is dated as if it had been uploaded at once. A {@link
+ * LogEntry.ResetClock} starts a segment without skew.
  */
 final class SegmentUpload implements LocalLog.Visitor {
   /** The heap that an entry takes apart from its data, so that tiny ones are bounded too. */
@@ -120,9 +121,19 @@ final class SegmentUpload implements LocalLog.Visitor {
 
   @Override
   public boolean visit(long term, long index, @Nullable ByteBuffer data) {
+    boolean skipped = data != null && shard.isSkipped(term, index);
+    LogEntry small =
+        data == null || skipped || data.remaining() > MAX_ARCHIVED_BYTES
+            ? null
+            : EntryCodec.decode(data.duplicate());
+    if (small instanceof LogEntry.ResetClock) {
+      if (segment.getEntriesCount() > 0) {
+        return false;
+      }
+      segment.setClockSkewMillis(0);
+    }
     segment.setLastIndex(index);
     if (data != null) {
-      boolean skipped = shard.isSkipped(term, index);
       segment.addEntries(
           ArchivedEntry.newBuilder()
               .setTerm(term)
@@ -131,7 +142,7 @@ final class SegmentUpload implements LocalLog.Visitor {
               .setSkipped(skipped));
       heapBytes += ENTRY_OVERHEAD_BYTES + data.remaining();
       lastApplied = skipped ? lastApplied : data;
-      if (!skipped && !keepsSkew(index, data)) {
+      if (small instanceof LogEntry.Archived round && !keepsSkew(index, round, data)) {
         return false;
       }
     }
@@ -139,10 +150,8 @@ final class SegmentUpload implements LocalLog.Visitor {
   }
 
   /** If this entry has another skew, ends the segment with the previous round and returns false. */
-  private boolean keepsSkew(long index, ByteBuffer data) {
-    if (data.remaining() > MAX_ARCHIVED_BYTES
-        || !(EntryCodec.decode(data.duplicate()) instanceof LogEntry.Archived round)
-        || round.log() == null) {
+  private boolean keepsSkew(long index, LogEntry.Archived round, ByteBuffer data) {
+    if (round.log() == null) {
       return true;
     }
     if (lastRound == null) {

@@ -58,9 +58,7 @@ final class InboundPeer extends FrameChannel {
       if (mesh().handshake().history().isSuspended()) {
         closeChannel();
       } else if (kind == FrameKind.PING.number()) {
-        byte[] payload = new byte[body.remaining()];
-        body.get(payload);
-        write(FrameKind.PONG, payload);
+        write(FrameKind.PONG, PingFrames.pong(body, mesh()::readClock));
       } else {
         mesh().dispatch(from, kind, body, this);
       }

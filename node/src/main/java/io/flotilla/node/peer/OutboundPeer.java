@@ -381,8 +381,10 @@ final class OutboundPeer {
       } else if (mesh().handshake().history().isSuspended()) {
         down(Handshake.SUSPENDED);
       } else if (kind == FrameKind.PONG.number()) {
-        if (body.remaining() == Long.BYTES) {
-          roundTripNanos = System.nanoTime() - body.getLong();
+        PingFrames.Pong pong = PingFrames.decode(body);
+        if (pong != null) {
+          roundTripNanos = System.nanoTime() - pong.sentNanos();
+          mesh().recordClock(peer, pong);
           minRoundTrip.record(roundTripNanos);
           lastReceivedMillis = System.currentTimeMillis();
           lastReceivedNanos = System.nanoTime();
@@ -415,6 +417,8 @@ final class OutboundPeer {
       handshakeDone = true;
       handshakeCompleted();
       mesh().setEntryLimit(peer, result.maxEntryBytes());
+      // The peer's clock then arrives before any vote.
+      write(FrameKind.PING, PingFrames.ping(System.nanoTime()));
       up(this);
     }
 
@@ -431,7 +435,7 @@ final class OutboundPeer {
         onError(Handshake.NO_PROOF);
         closeChannel();
       } else if (handshakeDone) {
-        write(FrameKind.PING, ByteBuffer.allocate(Long.BYTES).putLong(nowNanos).array());
+        write(FrameKind.PING, PingFrames.ping(nowNanos));
       }
     }
 

@@ -2,6 +2,7 @@ package io.flotilla.node.peer;
 
 import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.resp.EventLoops;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.statemachine.ids.NodeId;
@@ -114,6 +115,7 @@ public final class PeerMesh implements AutoCloseable {
 
   private volatile boolean closed;
   private volatile HostAddresses hosts = new HostAddresses();
+  private volatile @Nullable MajorityClock clock;
   private volatile @Nullable InetSocketAddress discoveryAddress;
 
   /** Does not connect until {@link #peers} or listen until {@link #listen}. */
@@ -211,6 +213,14 @@ public final class PeerMesh implements AutoCloseable {
   public PeerMesh withHosts(HostAddresses shared) {
     hosts = shared;
     shared.onSource(peer -> onLoop(() -> peerConnected(peer)));
+    return this;
+  }
+
+  /**
+   * Exchanges the nodes' clocks with every ping. Call before {@link #accept} and {@link #peers}.
+   */
+  public PeerMesh withClock(MajorityClock shared) {
+    clock = shared;
     return this;
   }
 
@@ -476,6 +486,18 @@ public final class PeerMesh implements AutoCloseable {
 
   void inboundClosed(InboundPeer peer) {
     inbound.remove(peer);
+  }
+
+  MajorityClock.Reading readClock() {
+    MajorityClock shared = clock;
+    return shared == null ? MajorityClock.Reading.EMPTY : shared.read();
+  }
+
+  void recordClock(NodeId peer, PingFrames.Pong pong) {
+    MajorityClock shared = clock;
+    if (shared != null) {
+      shared.record(peer, pong.sentNanos(), pong.reading());
+    }
   }
 
   void updateStatus(LinkStatus status) {

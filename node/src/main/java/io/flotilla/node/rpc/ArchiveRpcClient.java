@@ -29,7 +29,6 @@ import java.util.Set;
 import java.util.concurrent.ExecutorService;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.ObjLongConsumer;
 import java.util.function.Supplier;
 
 /** Makes the calls of archiving, to all nodes including this one. */
@@ -96,21 +95,6 @@ public final class ArchiveRpcClient implements ArchiveCluster {
         .callAll(
             state.getNodesList(),
             node -> stub(node, NodeRpcClient.STATUS_TIMEOUT).progress(request));
-  }
-
-  @Override
-  public void readClocks(MetadataState state, ObjLongConsumer<String> readings)
-      throws InterruptedException {
-    var unused =
-        clients
-            .nodes()
-            .callAll(
-                state.getNodesList(),
-                node -> {
-                  NodeProgress progress = ping(node);
-                  readings.accept(node.getId(), progress.getWallMillis());
-                  return progress;
-                });
   }
 
   private NodeProgress ping(Node node) {

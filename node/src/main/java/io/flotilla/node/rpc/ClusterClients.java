@@ -2,6 +2,7 @@ package io.flotilla.node.rpc;
 
 import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.placement.PlacementRpc;
+import io.flotilla.node.timing.MajorityClock;
 import java.util.concurrent.ExecutorService;
 import org.jspecify.annotations.Nullable;
 
@@ -11,6 +12,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ClusterClients {
   private final GrpcNodeClient grpc;
+  private final MajorityClock clock;
   private final NodeRpcClient nodes;
   private final LeaderRpcClient leaders;
   private final MigrationRpc migration;
@@ -23,8 +25,10 @@ public final class ClusterClients {
       ImportHandler imports,
       MigrationHandler migration,
       GrpcNodeClient grpc,
+      MajorityClock clock,
       ExecutorService executor) {
     this.grpc = grpc;
+    this.clock = clock;
     this.nodes = new NodeRpcClient(status, grpc, executor);
     this.leaders = new LeaderRpcClient(status, imports, grpc, () -> context);
     this.migration = new MigrationRpcClient(migration, grpc, nodes, leaders);
@@ -44,6 +48,11 @@ public final class ClusterClients {
 
   public GrpcNodeClient grpc() {
     return grpc;
+  }
+
+  /** The time on which the nodes agree. */
+  public MajorityClock clock() {
+    return clock;
   }
 
   public NodeRpcClient nodes() {

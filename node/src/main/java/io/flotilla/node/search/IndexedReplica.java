@@ -50,8 +50,8 @@ final class IndexedReplica implements IndexerHost {
   }
 
   @Override
-  public CompletableFuture<?> advanceClock(long millis) {
-    return replica.propose(timestamp -> new LogEntry.Advance(Math.max(millis, timestamp)));
+  public CompletableFuture<?> advanceClock() {
+    return replica.propose(LogEntry.Advance::new);
   }
 
   @Override

@@ -204,7 +204,7 @@ final class ClientServer {
                 .withParkMillis(config.of(ConfigKeys.CLIENT_LEADER_WAIT_MILLIS))
                 .withMaxTransactionBytes(limits.maxRequestBytes()),
             System::nanoTime,
-            System::currentTimeMillis,
+            rpc.clock()::nowMillis,
             heap);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
   }
@@ -297,7 +297,7 @@ final class ClientServer {
         search,
         new PubSubCommands(broker, messages, plainRelay, plainPubSub, queries),
         new TrackingCommands(tracked, plainTracked, redirects),
-        new SlotMoveCommands(new SlotOperations(rpc.migration(), System::currentTimeMillis)));
+        new SlotMoveCommands(new SlotOperations(rpc.migration(), rpc.clock()::nowMillis)));
   }
 
   private static long bytes(NodeConfig config, ConfigKey<Integer> mebibytes) {

@@ -140,7 +140,10 @@ final class FaultMonitor implements AutoCloseable {
     raft.leaderYield().setAbstaining(LeaderFitness.BROKEN_LINK.isBetterThan(verdict.fitness()));
     LeaderFitness own = health.fitness();
     raft.leaderYield()
-        .setReluctant(own == LeaderFitness.DELAYED || own == LeaderFitness.UNRESOLVED);
+        .setReluctant(
+            own == LeaderFitness.DELAYED
+                || own == LeaderFitness.UNRESOLVED
+                || own == LeaderFitness.WRONG_CLOCK);
     member.shards().leases().setFit(verdict.fitness() == LeaderFitness.FIT);
     if (!verdict.fitness().isFault()) {
       backoff.reset();

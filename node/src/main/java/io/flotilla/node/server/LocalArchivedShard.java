@@ -1,12 +1,12 @@
 package io.flotilla.node.server;
 
 import io.flotilla.node.archive.ArchivedShard;
-import io.flotilla.node.archive.MajorityClock;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.raft.LocalLog;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.shard.ShardReplica;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.statemachine.log.LogEntry;
 import java.io.IOException;

@@ -174,11 +174,23 @@ final class LocalStatusHandler implements StatusHandler {
       }
       LocalStatusResponse.LocalReplica replica = replica(member.raft(), groups.get(i), stats);
       if (replica != null) {
-        b.addReplicas(replica);
+        b.addReplicas(withClock(replica, member.shards().shard(groups.get(i))));
       }
     }
     health.addTo(b, member);
     return b.setWallMillis(System.currentTimeMillis()).build();
+  }
+
+  private static LocalStatusResponse.LocalReplica withClock(
+      LocalStatusResponse.LocalReplica replica, @Nullable ShardReplica shard) {
+    if (shard == null || !replica.getReady()) {
+      return replica;
+    }
+    LocalStatusResponse.LocalReplica.Builder b = replica.toBuilder();
+    b.getStatusBuilder()
+        .setClockAheadMillis(shard.clockAheadMillis())
+        .setTimeUnknown(!shard.knowsTime());
+    return b.build();
   }
 
   @Override

@@ -21,6 +21,7 @@ import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.shard.LocalShards;
 import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
 import java.util.List;
@@ -42,6 +43,7 @@ final class NodeArchive implements NodeArchiver.Host {
       NodeRuntimeState state,
       DiskGuard disk,
       ArchiveCluster cluster,
+      MajorityClock clock,
       LocalBackupSnapshots snapshots,
       HeapPlan heap) {
     this.config = config;
@@ -57,7 +59,8 @@ final class NodeArchive implements NodeArchiver.Host {
                 .hashCode(),
             NodeRuntimeState.VERSION,
             Clocks.SYSTEM,
-            new ArchiveCounters());
+            new ArchiveCounters(),
+            clock);
     this.retained =
         new RetainedLogs(
             (long) config.of(ConfigKeys.ARCHIVE_MAX_BACKLOG_MEBIBYTES) << 20,

@@ -15,6 +15,7 @@ import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.NodeCondition;
 import io.flotilla.node.rpc.DisplayNames;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.text.ProtocolMessage;
@@ -248,6 +249,9 @@ final class NodeHealth {
     if (disk.isLow()) {
       return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
     }
+    if (MajorityClock.isAlarming(peers.clock().ownAheadMillis())) {
+      return LeaderFitness.WRONG_CLOCK;
+    }
     if (isUnresolved()) {
       return LeaderFitness.UNRESOLVED;
     }
@@ -267,6 +271,14 @@ final class NodeHealth {
       reasons.add(
           "node " + ownName + " is passed over as a leader because it " + verdict.description());
     }
+    long aheadMillis = peers.clock().ownAheadMillis();
+    if (MajorityClock.isAlarming(aheadMillis)) {
+      reasons.add(
+          "node "
+              + ownName
+              + " is passed over as a leader because its clock is "
+              + MajorityClock.describe(aheadMillis));
+    }
     return reasons;
   }
 
@@ -278,7 +290,14 @@ final class NodeHealth {
       case FIT -> NodeCondition.FIT;
       case DRAINED, STOPPING -> NodeCondition.LEAVING;
       case LOW_ON_MEMORY, LOW_ON_DISK, OUT_OF_DISK -> NodeCondition.FAILED;
-      case RECOVERING, DELAYED, UNRESOLVED, BROKEN_LINK, SLOW_DISK, CUT_OFF, STALLED_DISK ->
+      case RECOVERING,
+          DELAYED,
+          UNRESOLVED,
+          WRONG_CLOCK,
+          BROKEN_LINK,
+          SLOW_DISK,
+          CUT_OFF,
+          STALLED_DISK ->
           NodeCondition.UNFIT;
     };
   }

@@ -27,6 +27,7 @@ import io.flotilla.node.session.BoundCommand;
 import io.flotilla.node.session.SessionContext;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.shard.ProposalCounters;
+import io.flotilla.node.shard.ShardReplica;
 import io.flotilla.node.shard.lease.Fallback;
 import io.flotilla.node.shard.lease.NodeLeases;
 import io.flotilla.node.tls.ClusterSecret;
@@ -344,6 +345,10 @@ final class NodeMeters implements AutoCloseable {
     GroupId metadata = ReplicaRegistry.groupId(member.membership().getMetadataGroupId());
     new GroupMeters(metrics, member.raft(), metadata, "flotilla.metadata").register();
     LinkMeters.register(metrics, node.views(), node.peers());
+    metrics.gauge(
+        "flotilla.clock.offset.seconds",
+        "How far the node's wall clock is ahead of the cluster's time; negative if it is behind.",
+        () -> node.peers().clock().ownAheadMillis() / 1000);
     metrics.gauges(
         "flotilla_node_fault",
         "1 while the node's disk is stalled or slow, or one of its ports or links is cut off.",
@@ -393,6 +398,15 @@ final class NodeMeters implements AutoCloseable {
     String number = Integer.toString(shard.number());
     new GroupMeters(metrics, member.raft(), shard.group(), "flotilla.shard", "shard", number)
         .register();
+    metrics.gauge(
+        "flotilla.shard.clock.offset.seconds",
+        "On the leader: how far the shard's clock is ahead of the cluster's time.",
+        () -> {
+          ShardReplica replica = member.shards().shard(shard.group());
+          return replica == null ? 0 : replica.clockAheadMillis() / 1000;
+        },
+        "shard",
+        number);
     transactions.registerShard(shard.number());
     checks(node.detector().counts(shard.group()), number);
     metrics.gauge(

@@ -105,7 +105,7 @@ final class NodePersistence implements RdbExport {
         new BackupRpcClient(rpc.grpc()),
         executor,
         NodeRuntimeState.VERSION,
-        System::currentTimeMillis,
+        rpc.clock()::nowMillis,
         part -> output.accept(part.getData()));
   }
 

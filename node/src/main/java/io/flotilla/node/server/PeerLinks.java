@@ -27,6 +27,7 @@ import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.rollback.CopyGuard;
 import io.flotilla.node.routing.Router;
 import io.flotilla.node.rpc.GrpcNodeClient;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.admin.Endpoint;
 import io.flotilla.proto.identity.HeldGroup;
 import io.flotilla.proto.identity.Membership;
@@ -91,6 +92,7 @@ final class PeerLinks {
   private final Dialer dialer;
   private final CopyGuard copyGuard;
   private final HostAddresses hosts;
+  private final MajorityClock clock;
 
   PeerLinks(
       NodeConfig config,
@@ -101,7 +103,9 @@ final class PeerLinks {
       Node self,
       GrpcNodeClient nodeClient,
       CopyGuard copyGuard,
-      HostAddresses hosts) {
+      HostAddresses hosts,
+      MajorityClock clock) {
+    this.clock = clock;
     this.hosts = hosts;
     this.copyGuard = copyGuard;
     this.config = config;
@@ -139,6 +143,7 @@ final class PeerLinks {
     views.subscribe(addressBook::fromMetadata);
     addressBook.onMove(() -> peerMesh.peers(this::peerAddresses));
     follow(messageLinks);
+    updateClockPeers();
     addressBook.addPersisted(membership.getKnownNodesList());
     allMeshes.add(peerMesh);
     mesh = peerMesh.accept();
@@ -244,6 +249,23 @@ final class PeerLinks {
     directory.saveKnownNodes(
         addressBook.withLatestAddresses(
             replaying || state.getClusterId().isEmpty() ? knownNodes() : state.getNodesList()));
+    updateClockPeers();
+  }
+
+  /** Uses the persisted nodes, because a replay of the metadata passes through smaller clusters. */
+  private void updateClockPeers() {
+    List<String> lost = Objects.requireNonNull(directory.membership()).getLostNodesList();
+    clock.setPeers(
+        knownNodes().stream()
+            .filter(node -> !lost.contains(node.getId()))
+            .map(node -> new NodeId(node.getId()))
+            .filter(node -> !node.equals(directory.nodeId()))
+            .toList());
+  }
+
+  /** The time on which the nodes agree. */
+  MajorityClock clock() {
+    return clock;
   }
 
   /** Probes the other nodes periodically, and more often while the metadata group has no leader. */

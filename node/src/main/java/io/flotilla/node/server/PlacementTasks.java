@@ -40,7 +40,7 @@ final class PlacementTasks implements AutoCloseable {
       Predicate<Shard> mayRemove,
       Ticker checks,
       BooleanSupplier leadsMetadata) {
-    SlotOperations metadata = new SlotOperations(clients.migration(), System::currentTimeMillis);
+    SlotOperations metadata = new SlotOperations(clients.migration(), clients.clock()::nowMillis);
     PlacementSupervisor supervisor = new PlacementSupervisor(metadata, groups, clients.placement());
     PlanExecutor executor = new PlanExecutor(metadata, groups, clients.placement(), mayRemove);
     RebuildSteps rebuildSteps = new RebuildSteps(metadata, groups);

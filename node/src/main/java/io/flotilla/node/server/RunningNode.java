@@ -5,6 +5,7 @@ import static io.flotilla.node.raft.transport.Causes.rootOf;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
+import io.flotilla.node.admin.ClockService;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.backup.Persistence;
 import io.flotilla.node.commands.NodeCommands;
@@ -64,6 +65,7 @@ import io.flotilla.node.rollback.DirectoryHistory;
 import io.flotilla.node.rollback.RollbackDetector;
 import io.flotilla.node.rpc.ArchiveRpcClient;
 import io.flotilla.node.rpc.ChangeRpcClient;
+import io.flotilla.node.rpc.ClockRpcClient;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -78,6 +80,7 @@ import io.flotilla.node.shard.ProposalSettings;
 import io.flotilla.node.shard.hooks.Clocks;
 import io.flotilla.node.timing.Activity;
 import io.flotilla.node.timing.BlockingTask;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.node.timing.Ticker;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
@@ -150,6 +153,8 @@ public final class RunningNode implements AutoCloseable {
   private final NodeRuntimeState state = new NodeRuntimeState();
   private final CommandTable table = NodeCommands.table(CommandGroups.ALL);
   private final ClientRegistry connections = new ClientRegistry();
+  private final MajorityClock clock =
+      new MajorityClock(Clocks.SYSTEM.nanoTime(), Clocks.SYSTEM.wallMillis());
   private final SlotLoad slotLoad = new SlotLoad();
   private final DataDirectory directory;
   private final Node self;
@@ -305,7 +310,16 @@ public final class RunningNode implements AutoCloseable {
               self, directory, Duration.ofMillis(config.of(ConfigKeys.STOP_SNAPSHOT_MILLIS)));
       peers =
           new PeerLinks(
-              config, directory, views, shutdown, dialer, self, nodeClient, copyGuard, hosts);
+              config,
+              directory,
+              views,
+              shutdown,
+              dialer,
+              self,
+              nodeClient,
+              copyGuard,
+              hosts,
+              clock);
       advertisedName =
           new AdvertisedName(
               self.getClient().getHost(),
@@ -345,11 +359,18 @@ public final class RunningNode implements AutoCloseable {
           new LocalImportHandler(config, self, member, views, memory, diskAdmission, table, heap);
       LocalMigrationHandler migration =
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
-      rpc = new ClusterClients(status, imports, migration, nodeClient, calls);
+      rpc = new ClusterClients(status, imports, migration, nodeClient, clock, calls);
       movers = new SlotMovers(rpc.migration(), calls);
       archive =
           new NodeArchive(
-              config, self, state, disk, new ArchiveRpcClient(rpc, calls), backupSnapshots, heap);
+              config,
+              self,
+              state,
+              disk,
+              new ArchiveRpcClient(rpc, calls),
+              clock,
+              backupSnapshots,
+              heap);
       LocalChangeHandler changes = new LocalChangeHandler(state, member);
       ClusterClients clients = rpc;
       DiskGuard guard = disk;
@@ -438,7 +459,10 @@ public final class RunningNode implements AutoCloseable {
               localNode,
               rpc,
               admin,
-              List.of(archive.service(admin)),
+              List.of(
+                  archive.service(admin),
+                  new ClockService(
+                      admin, new ClockRpcClient(rpc), new LocalClockHandler(member, views)::reset)),
               calls,
               tls.admin(),
               heap);
@@ -739,6 +763,7 @@ public final class RunningNode implements AutoCloseable {
                 proposals,
                 Clocks.SYSTEM,
                 heap));
+    shards.setMajorityClock(clock);
     frames.serve(shards);
     ProgressFrames.serve(peerMesh, shards.progress(), peer -> views.get().runsFirstLevel(peer));
     startForwarding(peerMesh, shards);
@@ -765,8 +790,7 @@ public final class RunningNode implements AutoCloseable {
     NodeForwarding forwarding =
         resources.push(new NodeForwarding(config, clientServer, views, hints, shards, incarnation));
     forwarding.start(directory.nodeId(), receiver, peerMesh, mesh);
-    forwarding.startResolving(
-        config, new SlotOperations(rpc.migration(), System::currentTimeMillis));
+    forwarding.startResolving(config, new SlotOperations(rpc.migration(), clock::nowMillis));
     state.setCoordinator(forwarding.coordinator());
     peers.follow(mesh);
   }
@@ -846,7 +870,8 @@ public final class RunningNode implements AutoCloseable {
                     tls.peers(),
                     secret,
                     history)
-                .withHosts(hosts));
+                .withHosts(hosts)
+                .withClock(clock));
   }
 
   /**

@@ -23,6 +23,7 @@ import io.flotilla.node.shard.readindex.ReplicaProgress;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
 import io.flotilla.node.timing.Activity;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.Meter;
@@ -81,6 +82,7 @@ public final class LocalShards implements AutoCloseable {
   private final ChangeLogs changeLogs;
   private final HeapPlan heap;
   final ProposalCounters counters = new ProposalCounters();
+  volatile MajorityClock majority;
   volatile PubSubListener subscribers = NoListeners.INSTANCE;
   volatile ClientTrackingListener caches = NoListeners.INSTANCE;
   private volatile Path spillDirectory = Path.of(System.getProperty("java.io.tmpdir"));
@@ -137,6 +139,8 @@ public final class LocalShards implements AutoCloseable {
     this.peers = peers;
     this.settings = settings;
     this.clocks = clocks;
+    this.majority = new MajorityClock(clocks.nanoTime(), clocks.wallMillis());
+    majority.setPeers(List.of());
     this.heap = heap;
     this.lockWaitMemory = new LockWaitMemory(heap.pool());
     this.changeLogs = new ChangeLogs(heap.pool(), clocks.nanoTime());
@@ -201,6 +205,11 @@ public final class LocalShards implements AutoCloseable {
     leases.add(group, shard.leases);
     logs.put(group, log);
     return shard;
+  }
+
+  /** Sets the source of the cluster's time. Until then, this node counts as the only one. */
+  public void setMajorityClock(MajorityClock clock) {
+    majority = clock;
   }
 
   /** Sets the source of each peer's minimum round-trip time, which is negative if unknown. */

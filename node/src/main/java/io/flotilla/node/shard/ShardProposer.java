@@ -348,8 +348,9 @@ final class ShardProposer {
           if (batch.budget == null && shard.features().hasBudgets()) {
             batch.budget = shard.budget();
           }
-          batch.seal(
-              batch.dryRunMicros != 0 ? batch.dryRunMicros : shard.batchTimeMicros(),
+          long nowMicros = shard.batchTimeMicros();
+          batch.seal( // No entry is ahead of the leader's clock, or it could undo a reset.
+              batch.dryRunMicros != 0 ? Math.min(batch.dryRunMicros, nowMicros) : nowMicros,
               shard.events.subscriberCounter,
               entryBytesMax.getAsInt());
           counters.batch(batch.count, batch.entry().remaining());

@@ -384,13 +384,13 @@ final class ShardReader {
     }
     ReadBatch.merge(waiting.slices, slice);
     waiting.nowMillis = Math.max(waiting.nowMillis, nowMillis);
-    advance(waiting.nowMillis);
+    advance();
   }
 
-  private void advance(long toMillis) {
+  private void advance() {
     if (!advancing) {
       advancing = true;
-      shard.propose(new TimeEntry(toMillis));
+      shard.propose(new TimeEntry());
     }
   }
 
@@ -524,23 +524,21 @@ final class ShardReader {
 
   /** Advances the replicated clock to the time that the waiting reads observed. */
   private final class TimeEntry extends ControlProposal {
-    private final long toMillis;
-
-    TimeEntry(long toMillis) {
-      this.toMillis = toMillis;
-    }
-
     @Override
     LogEntry createEntry(long timestampMillis) {
-      return new LogEntry.Advance(Math.max(toMillis, timestampMillis));
+      return new LogEntry.Advance(timestampMillis);
     }
 
     @Override
     void applied(LogPosition position) {
       advancing = false;
       ReadBatch waiting = awaitingClock;
-      if (waiting != null && machine.replicatedTimeMillis() < waiting.nowMillis) {
-        advance(waiting.nowMillis);
+      if (waiting != null) {
+        // The leader's clock is earlier if it has been reset, or has started another term.
+        waiting.nowMillis = Math.min(waiting.nowMillis, shard.readersNowMillis());
+        if (machine.replicatedTimeMillis() < waiting.nowMillis) {
+          advance();
+        }
       }
     }
 

@@ -22,6 +22,7 @@ import io.flotilla.node.shard.lease.ShardLeases;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReplicaProgress;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.proto.nodes.MoveStanding;
@@ -51,6 +52,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongFunction;
 import org.jspecify.annotations.Nullable;
@@ -99,6 +101,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private final ProposalCounters counters;
   private final ShardProposer proposer;
   private final ShardSweeper sweeper;
+  private final ClockReset clockReset;
+  private final BooleanSupplier isOnlyVoter;
   private final SlotFreezer freezer;
   private final ShardReader reader;
   private final ReadIndexCoordinator rounds;
@@ -147,6 +151,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.settings = node.settings;
     this.counters = node.counters;
     this.rounds = rounds;
+    this.isOnlyVoter = () -> log.voters().current().size() == 1;
     this.writeThrottle = new WriteThrottle(home, node.clocks.nanoTime(), settings);
     this.checkResults = checks;
     this.recording = new ReplyRecording(table);
@@ -163,12 +168,14 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.clock =
         new LeaderClock(
             node.clocks.nanoTime(),
-            node.clocks.wallMillis(),
+            () -> node.majority.nowMillis(),
+            this::knowsTime,
+            log::currentTerm,
             ahead ->
                 logger.warn(
-                    "the shard's clock for key expiration differs from the wall clock,"
+                    "the shard's clock for key expiration differs from the cluster's time,"
                         + " adjusting it gradually: group={} aheadMillis={} (negative: behind)."
-                        + " Check that the clocks of all nodes are synchronized",
+                        + " See docs/troubleshooting.md#a-clock-is-off",
                     log.group(),
                     ahead));
     this.backpressure =
@@ -192,6 +199,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.evictor = new ShardEvictor(this, machine, proposer, node);
 
     this.sweeper = new ShardSweeper(this, machine, node);
+    this.clockReset = new ClockReset(this, machine);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
     this.reservations = new ReplicaReservations(machine, blocked, node);
@@ -275,7 +283,22 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   @Override
   public boolean isLeading() {
-    return log.isLeaderReady();
+    return log.isLeaderReady() && knowsTime();
+  }
+
+  /** See {@link MajorityClock#isKnown}. Thread-safe. */
+  public boolean knowsTime() {
+    return node.majority.isKnown(isOnlyVoter);
+  }
+
+  /** How far the shard's clock is ahead of the cluster's time; 0 on a follower. Thread-safe. */
+  public long clockAheadMillis() {
+    return log.isLeader() ? clock.aheadMillis() : 0;
+  }
+
+  /** Sets the shard's clock to the cluster's time. Thread-safe; fails like {@link #propose}. */
+  public CompletableFuture<LogPosition> resetClock() {
+    return onLoop(now -> clockReset.start()).thenCompose(outcome -> outcome);
   }
 
   /**
@@ -321,7 +344,8 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
         .thenCompose(applied ->
             onLoop(now ->
                 step.hasOpen()
-                        && now.replicatedTimeMillis() - events.flushedMillis < AFTER_FLUSH_MILLIS
+                        && Math.abs(now.replicatedTimeMillis() - events.flushedMillis)
+                            < AFTER_FLUSH_MILLIS
                     ? MoveStanding.getDefaultInstance()
                     : now.moves().status(step.getNumber())));
   }
@@ -517,6 +541,12 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
 
   /** Rejects and removes the requests that do not fit. Returns whether any remain. */
   private boolean tryReserve(BatchSlice slice) {
+    if (!knowsTime() && log.isLeader()) {
+      slice.bytes = 0;
+      slice.setOutcome(new Failure.NotReady("it waits for the nodes' clocks to agree"));
+      slice.deliver();
+      return false;
+    }
     if (backpressure.tryReserve(slice.bytes)) {
       requests.add(slice.count);
       return true;
@@ -750,6 +780,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
         }
       }
     }
+    updateClock();
     changeLog.afterEntry(index, machine.changes());
     events.end();
     if (!keepsReplies && machine.keptReplies().bytes() > 0) {
@@ -887,6 +918,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   @Override
   public void pass(long term, long index) {
     machine.skip(term, index);
+    updateClock();
     changeLog.passed(index);
     chunkSender.onApplied(machine);
     machine.effects().release();
@@ -894,10 +926,16 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     copies.applied();
   }
 
+  private void updateClock() {
+    if (log.isLeader()) {
+      clock.applied(machine.appliedTerm(), machine.replicatedTimeMillis());
+    }
+  }
+
   @Override
   public void leaderChanged(@Nullable LeaderHint leader, boolean selfIsLeader) {
     if (selfIsLeader && !leading) {
-      clock.elected(machine.replicatedTimeMillis());
+      updateClock();
       proposer.leadershipGained();
     }
     boolean lost = leading && !selfIsLeader;
@@ -1036,6 +1074,9 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     if (nowNanos - sweptNanos >= settings.sweepEveryNanos() && log.isLeader()) {
       sweptNanos = nowNanos;
       executeIfOpen(sweeper::maybeSweep);
+    }
+    if (clockReset.isPending()) {
+      executeIfOpen(clockReset::retry);
     }
     if (keepsReplies && Ticks.occurred(agedNanos, nowNanos, AGING_INTERVAL.toNanos())) {
       agedNanos = nowNanos;

@@ -45,7 +45,7 @@ final class ShardSweeper {
       shard.propose(new ServeReadyKeys());
       return;
     }
-    long now = shard.clock.nowMillis();
+    long now = Math.max(shard.clock.nowMillis(), machine.replicatedTimeMillis());
     long first = machine.firstExpiresAtMillis();
 
     List<DatabaseKey> retried = machine.dueForRetry(now, node.settings.sweepKeys());

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.proto.admin.ClusterStatus;
+import io.flotilla.proto.admin.Health;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.Remedy;
 import io.flotilla.proto.admin.ReplicaRole;
@@ -97,6 +98,21 @@ final class ClusterStatusesTest {
     assertThat(status(false).getShards(0).getKeysUnknown()).isFalse();
     leader.getReplicasBuilder(0).getStatusBuilder().clearFeatureLevel();
     assertThat(status(false).getShards(0).getKeysUnknown()).isTrue();
+  }
+
+  @Test
+  void wrongShardClockIsOnlyAWarningUntilItCanBeReset() {
+    run(1, SHARD).getReplicasBuilder(0).getStatusBuilder().setClockAheadMillis(7_200_000);
+    assertThat(status(false).getWarningsList())
+        .anyMatch(text -> text.startsWith("the clock of shard 0 is 7200 s ahead"));
+    assertThat(status(false).getProblemsList()).noneMatch(text -> text.contains("clock"));
+  }
+
+  @Test
+  void leaderThatDoesNotKnowTheTimeServesNothing() {
+    run(1, SHARD).getReplicasBuilder(0).getStatusBuilder().setTimeUnknown(true);
+    assertThat(status(false).getHealth()).isEqualTo(Health.HEALTH_DOWN);
+    assertThat(status(false).getProblems(0)).contains("waits for the nodes' clocks to agree");
   }
 
   @Test

@@ -23,6 +23,7 @@ import io.flotilla.node.rpc.ReplicaHandler;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.node.rpc.StatusHandler;
 import io.flotilla.node.rpc.TransactionHandler;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
 import io.flotilla.proto.admin.Diagnostics;
@@ -295,7 +296,14 @@ final class ModelCluster implements AutoCloseable {
               .build();
       LocalNode local =
           new LocalNode(this, this, this, this, this, this, this, this, this, this, NO_CHANGES);
-      this.clients = new ClusterClients(this, this, this, nodeClient, executor);
+      this.clients =
+          new ClusterClients(
+              this,
+              this,
+              this,
+              nodeClient,
+              new MajorityClock(System::nanoTime, System::currentTimeMillis),
+              executor);
       AdminService service =
           new AdminService(
               local,

@@ -11,6 +11,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.shard.hooks.Clocks;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.archive.LogSegment;
 import io.flotilla.proto.archiving.NodeProgress;
 import io.flotilla.proto.archiving.ProbeRequest;
@@ -37,7 +38,6 @@ import java.util.TreeMap;
 import java.util.UUID;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
-import java.util.function.ObjLongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -61,11 +61,6 @@ final class FakeArchive implements ArchiveCluster {
 
   /** How far this node's wall clock is ahead. */
   long aheadMillis;
-
-  /** The same for the other nodes that respond, by ID. */
-  final Map<String, Long> othersAheadMillis = new HashMap<>();
-
-  Duration roundTrip = Duration.ZERO;
 
   final ArchiveContext context = contextOf("a", 1);
   final MetadataState.Builder state =
@@ -127,13 +122,11 @@ final class FakeArchive implements ArchiveCluster {
   }
 
   ArchiveContext contextOf(String nodeId, int addressHash) {
+    Clocks clocks = new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis);
+    MajorityClock majority = new MajorityClock(clocks.nanoTime(), clocks.wallMillis());
+    majority.setPeers(List.of());
     return new ArchiveContext(
-        this,
-        nodeId,
-        addressHash,
-        "1.0",
-        new Clocks(() -> millis * 1_000_000, () -> millis + aheadMillis),
-        new ArchiveCounters());
+        this, nodeId, addressHash, "1.0", clocks, new ArchiveCounters(), majority);
   }
 
   void advance(Duration time) {
@@ -188,14 +181,6 @@ final class FakeArchive implements ArchiveCluster {
   @Override
   public Map<String, NodeProgress> progress(MetadataState known, ProgressRequest request) {
     return Map.of("a", reported.build());
-  }
-
-  @Override
-  public void readClocks(MetadataState known, ObjLongConsumer<String> readings) {
-    long readMillis = millis;
-    advance(roundTrip);
-    readings.accept("a", readMillis + aheadMillis);
-    othersAheadMillis.forEach((id, ahead) -> readings.accept(id, readMillis + ahead));
   }
 
   @Override

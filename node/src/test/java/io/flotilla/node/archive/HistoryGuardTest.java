@@ -290,7 +290,6 @@ final class HistoryGuardTest {
   @SuppressWarnings("NullAway") // A follower takes no base, so it uses no snapshots.
   void followerClaimsBeforeItNeedsTo(@TempDir Path directory) throws IOException {
     original.state.getArchiveBuilder().setUrl(directory.toString());
-    original.othersAheadMillis.put("b", 0L);
     try (ArchiveStore store = ArchiveStore.open(directory.toString());
         NodeArchiver archiver =
             new NodeArchiver(

@@ -5,7 +5,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.archive.format.MetadataChecksum;
 import io.flotilla.proto.archive.ArchivedEntry;
 import io.flotilla.proto.archive.LogSegment;
+import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.List;
@@ -149,6 +151,45 @@ final class LogUploaderTest {
       }
     }
     assertThat(archivedMillis).containsAllEntriesOf(actualMillis);
+  }
+
+  @Test
+  void entriesOnBothSidesOfAClockResetHaveTheirActualTimes() throws IOException {
+    shard.skewMillis = 3_600_000;
+    after(INTERVAL);
+    after(INTERVAL);
+    shard.append(1);
+    long beforeReset = shard.lastIndex();
+    long actualMillis = cluster.millis;
+    shard.skewMillis = 0;
+    shard.commit(now -> new LogEntry.ResetClock(now, 1));
+    shard.append(1);
+    after(INTERVAL);
+
+    assertArchivedFrom(2);
+    Map<Long, Long> archivedMillis = new TreeMap<>();
+    for (LogSegment segment : cluster.segments()) {
+      for (ArchivedEntry entry : segment.getEntriesList()) {
+        long stamp = EntryCodec.decode(entry.getData().asReadOnlyByteBuffer()).timestampMillis();
+        archivedMillis.put(entry.getIndex(), stamp - segment.getClockSkewMillis());
+      }
+    }
+    assertThat(archivedMillis)
+        .containsEntry(beforeReset, actualMillis)
+        .containsEntry(beforeReset + 2, actualMillis);
+    assertThat(List.copyOf(archivedMillis.values())).isSorted();
+  }
+
+  @Test
+  void basesAndMetadataRecordsHaveTheMajoritysTime() {
+    NodeId other = new NodeId("b".repeat(40));
+    cluster.context.majority().setPeers(List.of(other));
+    cluster.aheadMillis = 1_980_000;
+    cluster.reportLog(10, 20);
+    new MetadataRecorder(cluster.guard, Runnable::run, cluster.context).tick(cluster.known());
+    new BaseScheduler(cluster.guard, Runnable::run, cluster.context).tick(cluster.config());
+    assertThat(cluster.store.puts)
+        .contains(cluster.keys.metadata(1, cluster.millis), cluster.keys.manifest(cluster.millis));
   }
 
   @Test

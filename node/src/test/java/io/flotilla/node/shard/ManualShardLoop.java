@@ -63,6 +63,10 @@ final class ManualShardLoop implements ShardLoop {
     runExclusively(task);
   }
 
+  boolean isRunning() {
+    return running;
+  }
+
   /** Runs the queued tasks. */
   void pass() {
     if (running) {

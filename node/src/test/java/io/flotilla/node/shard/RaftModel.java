@@ -88,6 +88,11 @@ final class RaftModel {
 
     /** Runs the task on the member's loop, now. */
     void onLoopNow(Runnable task);
+
+    /** Whether a task of the member's loop is running, so that no other can. */
+    default boolean isOnLoop() {
+      return false;
+    }
   }
 
   static final GroupId GROUP = new GroupId(new UUID(0, 7));
@@ -718,7 +723,7 @@ final class RaftModel {
 
     /** Lets arbitrary steps run between two getter calls. */
     private void pause() {
-      if (busy && random.nextInt(100) < interleaving) {
+      if (busy && (driven == null || !driven.isOnLoop()) && random.nextInt(100) < interleaving) {
         int steps = 1 + random.nextInt(random.nextInt(2) == 0 ? longPause : 15);
         for (int i = 0; i < steps; i++) {
           step();

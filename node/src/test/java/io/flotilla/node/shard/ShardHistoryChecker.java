@@ -21,6 +21,7 @@ import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataInvariants;
 import io.flotilla.statemachine.metadata.MetadataStateMachine;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.ArrayList;
 import java.util.EnumMap;
 import java.util.HashMap;
 import java.util.List;
@@ -58,6 +59,8 @@ final class ShardHistoryChecker {
     PHANTOM_VALUE,
     STALE,
     EXPIRED_VALUE_REAPPEARED,
+    EXPIRED_EARLY,
+    WRONG_TIME,
     OUT_OF_ORDER,
     METADATA_DECIDED_OTHERWISE,
     METADATA_DIFFERS,
@@ -95,6 +98,8 @@ final class ShardHistoryChecker {
     SETTING_DECIDED,
     SETTING_UNKNOWN,
     CLOCK_SET,
+    CLOCK_SET_BACK,
+    EXPIRED_DESPITE_WRONG_MINORITY,
     PARTITION,
     VOTERS_CHANGED
   }
@@ -186,8 +191,72 @@ final class ShardHistoryChecker {
     coverage.count(CodePath.CLOCK_SET, world.clocksSet);
     coverage.count(CodePath.PARTITION, world.model.partitions);
     coverage.count(CodePath.VOTERS_CHANGED, world.model.configurationsMade);
-    Fault fault = checkShard(world, coverage);
+    Fault fault = checkTimestamps(world, coverage);
+    fault = fault != null ? fault : checkShard(world, coverage);
+    fault = fault != null ? fault : checkNoEarlyExpiration(world, coverage);
     return fault != null ? fault : checkMetadata(world, coverage);
+  }
+
+  /**
+   * Checks that a minority's clocks reach no entry, and that nothing but another reset makes the
+   * replicated clock jump in the term of a reset.
+   */
+  private static @Nullable Fault checkTimestamps(SimulatedShard world, Coverage coverage) {
+    if (world.jumps == 0) {
+      return null;
+    }
+    long runMillis = world.nanos / 1_000_000;
+    ShardStateMachine replayed = new ShardStateMachine(SimulatedShard.TABLE, 7, check -> {});
+    List<String> wrong = new ArrayList<>();
+    Map<Long, Long> resetMillisByTerm = new HashMap<>();
+    world.model.replay((term, index, bytes) -> {
+      LogEntry entry = EntryCodec.decode(bytes);
+      long before = replayed.replicatedTimeMillis();
+      replayed.apply(term, index, entry);
+      coverage.count(CodePath.CLOCK_SET_BACK, replayed.replicatedTimeMillis() < before ? 1 : 0);
+      long millis = entry.timestampMillis();
+      if (entry instanceof LogEntry.ResetClock) {
+        resetMillisByTerm.put(term, millis);
+      }
+      long expected =
+          world.hasWrongMinority
+              ? world.trueMillis()
+              : resetMillisByTerm.getOrDefault(term, millis);
+      if (millis != 0 && Math.abs(millis - expected) > 2 * runMillis) {
+        wrong.add("entry " + index + " is " + (millis - expected) + " ms ahead");
+      }
+    });
+    return wrong.isEmpty() ? null : new Fault(FaultKind.WRONG_TIME, wrong.getFirst());
+  }
+
+  /** Checks that a read misses the key only if a write that may be the last one has expired. */
+  private static @Nullable Fault checkNoEarlyExpiration(SimulatedShard world, Coverage coverage) {
+    if (!world.hasWrongMinority) {
+      return null;
+    }
+    List<Sent> writes = world.sent.stream().filter(s -> s.hasTtl && s.isWrite()).toList();
+    for (Sent read : world.sent) {
+      if (!"".equals(expiringValueRead(read))) {
+        continue;
+      }
+      long lastSentAt =
+          writes.stream()
+              .filter(w -> Reply.OK.equals(w.reply) && w.completedAt < read.sentAt)
+              .mapToLong(w -> w.sentAt)
+              .max()
+              .orElse(-1);
+      if (lastSentAt < 0) {
+        continue;
+      }
+      coverage.count(CodePath.EXPIRED_DESPITE_WRONG_MINORITY, 1);
+      if (writes.stream()
+          .filter(w -> w.sentAt <= read.completedAt)
+          .filter(w -> w.failure instanceof Failure.Unknown || w.completedAt >= lastSentAt)
+          .allMatch(w -> w.liveUntilMillis > read.completedMillis + 1)) {
+        return new Fault(FaultKind.EXPIRED_EARLY, "the key is missing for " + read);
+      }
+    }
+    return null;
   }
 
   private static void advance(SimulatedShard world, int steps) {

@@ -24,6 +24,7 @@ import io.flotilla.node.shard.readindex.ReadIndexResponse;
 import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -1738,6 +1739,74 @@ final class ShardReplicaTest {
     home.pass();
     assertThat(a.received).containsExactly("GET Unconfirmed");
     assertThat(b.received).containsExactly("GET Unconfirmed");
+  }
+
+  @Test
+  void clockResetSweepsFirstAndOutlastsWaitingReadsAndWrites() {
+    leadWithBudget(FeatureLevel.NEWEST);
+    var unused = shard.propose(timestamp -> new LogEntry.Advance(timestamp + 7_200_000));
+    apply();
+    client().send(Request.Kind.WRITE, "SET", "gone", "1", "PX", "100");
+    home.pass();
+    apply();
+    advance(150);
+    Client reader = client().get("gone");
+    client().set("inFlight", "1");
+    home.pass();
+    assertThat(shard.clockAheadMillis()).isGreaterThan(7_000_000);
+
+    CompletableFuture<LogPosition> reset = shard.resetClock();
+    settle();
+    assertThat(reader.received).containsExactly("GET nil");
+    assertThat(reset).as("the expired key is still stored").isNotDone();
+    for (int i = 0; i < 2; i++) {
+      advance(1000);
+      home.now(() -> shard.tick(nanos));
+      settle();
+    }
+
+    assertThat(reset).isCompleted();
+    assertThat(shard.clockAheadMillis()).isZero();
+    Client after = client().send(Request.Kind.WRITE, "SET", "x", "1", "PXAT", wallMillis + 9 + "");
+    settle();
+    after.get("x").get("gone");
+    advance(1);
+    settle();
+    assertThat(after.received).containsExactly("SET OK", "GET 1", "GET nil");
+  }
+
+  @Test
+  void leaderServesNothingWhileTheClocksDisagree() {
+    NodeId third = new NodeId("%040x".formatted(3));
+    MajorityClock clock = new MajorityClock(() -> nanos, () -> wallMillis + 7_200_000);
+    clock.setPeers(List.of(OTHER, third));
+    MajorityClock.Reading right = new MajorityClock.Reading(wallMillis, MajorityClock.Reading.NONE);
+    clock.record(OTHER, nanos, right);
+    shards.setMajorityClock(clock);
+    lead();
+    assertThat(shard.isLeading()).isFalse();
+    Client early = client().set("x", "1").get("x");
+    settle();
+    assertThat(early.received).containsExactly("SET NotReady", "GET NotReady");
+    assertThat(shard.queuedBytes()).isZero();
+
+    clock.record(third, nanos, right);
+    client().set("x", "1");
+    home.pass();
+    assertThat(apply().timestampMillis()).isEqualTo(wallMillis);
+  }
+
+  /** Runs the loops, and applies whatever is proposed. */
+  private void settle() {
+    do {
+      loop.pass();
+      home.pass();
+      while (!log.proposed.isEmpty()) {
+        apply();
+      }
+      loop.pass();
+      home.pass();
+    } while (!log.proposed.isEmpty());
   }
 
   /** Regression: the read fell back to the last entry's time and returned long-expired keys. */

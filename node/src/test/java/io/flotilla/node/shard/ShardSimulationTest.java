@@ -48,6 +48,8 @@ final class ShardSimulationTest {
     assertThat(coverage.of(CodePath.SUSPENDED)).isPositive();
     assertThat(coverage.of(CodePath.MET_LOCK)).isPositive();
     assertThat(coverage.of(CodePath.WAITED_FOR_LOCK)).isPositive();
+    assertThat(coverage.of(CodePath.CLOCK_SET_BACK)).isPositive();
+    assertThat(coverage.of(CodePath.EXPIRED_DESPITE_WRONG_MINORITY)).isPositive();
   }
 
   @Test

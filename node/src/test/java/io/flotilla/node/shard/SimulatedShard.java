@@ -25,6 +25,7 @@ import io.flotilla.node.shard.readindex.ReadIndexRequest;
 import io.flotilla.node.shard.readindex.ReadIndexTransport;
 import io.flotilla.node.shard.readindex.TermCheckRequest;
 import io.flotilla.node.shard.readindex.TermCheckResponse;
+import io.flotilla.node.timing.MajorityClock;
 import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.Endpoint;
@@ -80,6 +81,8 @@ final class SimulatedShard {
    */
   private static final int PERIODIC_TASK_SPEEDUP = 1_000;
 
+  private static final long EPOCH_MILLIS = 1_700_000_000_000L;
+
   private static final byte[] KEY = bytes("k");
   static final CommandTable TABLE = new CommandTable(CommandGroups.ALL);
   private static final Command APPEND = requireNonNull(TABLE.find(argv("APPEND", "k", "v")));
@@ -98,6 +101,13 @@ final class SimulatedShard {
   final FormationPlan plan;
   final List<SettingChange> settingChanges = new ArrayList<>();
   final int jumps;
+
+  /** Whether only the first nodes' clocks are wrong, and the others are exact. */
+  final boolean hasWrongMinority;
+
+  /** Whether any clock may jump, and leaders reset the shard's clock. */
+  final boolean resetsClock;
+
   final Map<NodeId, Node> nodes = new HashMap<>();
   final List<Node> order = new ArrayList<>();
   final List<Sent> sent = new ArrayList<>();
@@ -116,6 +126,7 @@ final class SimulatedShard {
   long nanos = 1_000_000_000;
   int tokens;
   int clocksSet;
+  private int clockExchanges;
   boolean sending = true;
 
   SimulatedShard(Tape tape, SimulatedBug bug) {
@@ -127,6 +138,8 @@ final class SimulatedShard {
     this.random = tape;
     this.bug = bug;
     this.jumps = random.nextInt(3) == 0 ? 1 + random.nextInt(10) : 0;
+    this.hasWrongMinority = jumps % 2 == 1;
+    this.resetsClock = jumps > 0 && !hasWrongMinority;
     int window = random.nextInt(5);
     this.automaticWindow = window == ProposalSettings.AUTOMATIC;
     this.distant = automaticWindow && minLevel == FeatureLevel.FIRST;
@@ -137,7 +150,7 @@ final class SimulatedShard {
     this.metadata = new RaftModel(METADATA, size, 3, random, model);
     // Another bound would change the runs of the recorded seeds.
     int level = Math.max(minLevel, 1 + random.nextInt(FeatureLevel.CROSS_SHARD_TRANSACTIONS));
-    this.plan = plan(model, automaticWindow ? FeatureLevel.NEWEST : level);
+    this.plan = plan(model, automaticWindow || resetsClock ? FeatureLevel.NEWEST : level);
     if (minLevel == FeatureLevel.FIRST
         && plan.getCluster().getFeatureLevel() >= FeatureLevel.CROSS_SHARD_TRANSACTIONS
         && random.nextInt(3) == 2) {
@@ -168,6 +181,40 @@ final class SimulatedShard {
       nodes.put(node.member.id, node);
       order.add(node);
     }
+    if (jumps > 0 && bug != SimulatedBug.LEADER_USES_OWN_CLOCK) {
+      order.forEach(Node::joinMajorityClock);
+    }
+    for (int i = 0; resetsClock && i < size * size; i++) {
+      exchangeClocks(); // Otherwise an early jump could leave an even number of nodes tied forever.
+    }
+    if (hasWrongMinority) {
+      order.forEach(node -> node.skewMillis = 0);
+      order.stream().filter(this::mayJump).forEach(this::jump);
+    }
+  }
+
+  long trueMillis() {
+    return EPOCH_MILLIS + nanos / 1_000_000;
+  }
+
+  private boolean mayJump(Node node) {
+    return !hasWrongMinority || order.indexOf(node) < (order.size() - 1) / 2;
+  }
+
+  private void jump(Node node) {
+    long millis = random.nextInt(4_000_000) - 2_000_000L;
+    node.skewMillis = millis + (millis < 0 ? -2 : 2) * MajorityClock.SKEW_ALARM_MILLIS;
+    clocksSet++;
+    model.trace.accept(
+        RaftModel.brief(node.member.id) + "'s clock is set to " + node.skewMillis + " ms");
+  }
+
+  /** One node reads the clock of another, and every pair gets its turn. */
+  private void exchangeClocks() {
+    Node from = order.get(clockExchanges % order.size());
+    // The right clocks come first: a minority that has heard only itself would lead no shard.
+    Node to = order.reversed().get(clockExchanges++ / order.size() % order.size());
+    from.shards.majority.record(to.member.id, nanos, to.shards.majority.read());
   }
 
   /** Budgets that a few commands use up, times a scale that lets some chains complete. */
@@ -191,11 +238,14 @@ final class SimulatedShard {
       case 5 -> node.runPeriodicTasks();
       default -> {}
     }
-    if (sending && random.nextInt(1000) >= 1000 - jumps) {
-      node.skewMillis = random.nextInt(4_000_000) - 2_000_000L;
-      clocksSet++;
-      model.trace.accept(
-          RaftModel.brief(node.member.id) + "'s clock is set to " + node.skewMillis + " ms");
+    if (jumps > 0) {
+      exchangeClocks();
+    }
+    if (sending && random.nextInt(1000) >= 1000 - jumps && mayJump(node)) {
+      jump(node);
+    }
+    if (sending && resetsClock && node.member.leads() && random.nextInt(30) == 29) {
+      var unused = node.shard.resetClock();
     }
   }
 
@@ -420,9 +470,7 @@ final class SimulatedShard {
               home,
               this,
               settings,
-              new Clocks(
-                  () -> world.nanos,
-                  () -> 1_700_000_000_000L + skewMillis + world.nanos / 1_000_000),
+              new Clocks(() -> world.nanos, () -> world.trueMillis() + skewMillis),
               HeapPlan.ofProcess());
       shards.setBudgets(world.budgets);
       shards.setNetworkDelays(peer -> world.distant ? 3_000_000 : 1_000_000);
@@ -433,6 +481,12 @@ final class SimulatedShard {
       for (int i = 0; i < count; i++) {
         connections.add(new Connection(this, i % 2 == 0 ? home : second));
       }
+    }
+
+    void joinMajorityClock() {
+      MajorityClock clock = new MajorityClock(shards.clocks.nanoTime(), shards.clocks.wallMillis());
+      clock.setPeers(world.nodes.keySet().stream().filter(id -> !id.equals(member.id)).toList());
+      shards.setMajorityClock(clock);
     }
 
     void pass() {
@@ -592,6 +646,11 @@ final class SimulatedShard {
     public void onLoopNow(Runnable task) {
       loop.runNow(task);
     }
+
+    @Override
+    public boolean isOnLoop() {
+      return loop.isRunning();
+    }
   }
 
   /** A pipelining client and its session in one. */
@@ -648,10 +707,11 @@ final class SimulatedShard {
     private Sent next(Request.Kind kind, boolean transaction) {
       if (node.world.random.nextInt(4) == 0) {
         String value = "v" + node.world.tokens++;
-        String ttl = String.valueOf(1 + node.world.random.nextInt(20));
+        int ttl = 1 + node.world.random.nextInt(20);
         return kind == Request.Kind.WRITE
-            ? new Sent(this, kind, SET, argv("SET", "t", value, "PX", ttl), "").withTtl(value)
-            : new Sent(this, kind, GET, argv("GET", "t"), "").withTtl(null);
+            ? new Sent(this, kind, SET, argv("SET", "t", value, "PX", "" + ttl), "")
+                .withTtl(value, ttl)
+            : new Sent(this, kind, GET, argv("GET", "t"), "").withTtl(null, 0);
       }
       if (kind != Request.Kind.WRITE) {
         return node.world.random.nextInt(3) == 2
@@ -701,6 +761,10 @@ final class SimulatedShard {
     final Kind requestedKind;
     final long sentAt;
     long completedAt = -1;
+    long completedMillis;
+
+    /** The true time before which its value must not expire. */
+    long liveUntilMillis;
 
     /** Whether it accesses the key with a TTL, and the value that it sets there. */
     boolean hasTtl;
@@ -725,7 +789,8 @@ final class SimulatedShard {
       this.sentAt = connection.node.world.model.steps;
     }
 
-    Sent withTtl(@Nullable String set) {
+    Sent withTtl(@Nullable String set, int ttlMillis) {
+      liveUntilMillis = connection.node.world.trueMillis() + ttlMillis;
       hasTtl = true;
       value = set;
       return this;
@@ -764,6 +829,7 @@ final class SimulatedShard {
         throw new AssertionError("completed off the loop: " + this);
       }
       completedAt = connection.node.world.model.steps;
+      completedMillis = connection.node.world.trueMillis();
       connection.completed();
     }
 

@@ -105,7 +105,7 @@ final class Expirations {
       return millis;
     }
     if (millis > replicatedMillis && clockEntry.isDone()) {
-      clockEntry = host.advanceClock(millis);
+      clockEntry = host.advanceClock();
     }
     for (byte[] key : due) {
       // A transaction runs at the time of its lock, so it may still extend the TTL.

@@ -16,8 +16,8 @@ public interface IndexerHost {
   /** The leader's time, in Unix milliseconds. Called on the shard loop. */
   long nowMillis();
 
-  /** Proposes an entry that advances the replicated clock to at least this time. Never blocks. */
-  CompletableFuture<?> advanceClock(long millis);
+  /** Proposes an entry that advances the replicated clock to the leader's time. Never blocks. */
+  CompletableFuture<?> advanceClock();
 
   long nanoTime();
 

@@ -36,6 +36,8 @@ final class ViewRequest {
     if (awaited == null) {
       awaited = machine.locks().holdersOf(Databases.FIRST, definition::covers);
       nowMillis = host.nowMillis();
+    } else {
+      nowMillis = Math.min(nowMillis, host.nowMillis()); // The clock may have been reset.
     }
     return awaited.stream().noneMatch(machine.locks()::isHolder);
   }

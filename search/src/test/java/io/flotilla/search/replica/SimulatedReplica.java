@@ -199,7 +199,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
   }
 
   @Override
-  public CompletableFuture<?> advanceClock(long millis) {
+  public CompletableFuture<?> advanceClock() {
     clockEntry = clockEntry.isDone() ? new CompletableFuture<>() : clockEntry;
     return clockEntry;
   }

@@ -36,6 +36,14 @@ final class MicrosecondClock implements SnapshotHeaderSection {
     followsDryRun = true;
   }
 
+  /** Forgets the earlier times, because the replicated clock was set back. */
+  void reset() {
+    lastLoggedMicros = 0;
+    entryMicros = 0;
+    leaderMicros = 0;
+    lastReadMicros = 0;
+  }
+
   void leaderTime(long micros) {
     leaderMicros = micros;
   }

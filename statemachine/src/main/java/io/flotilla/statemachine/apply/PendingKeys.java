@@ -38,6 +38,9 @@ public final class PendingKeys {
     if (index > lastIndex + 1) {
       lastChangeOfAll = index - 1;
     }
+    if (index > lastIndex + 1 || entry instanceof LogEntry.ResetClock) {
+      lastTimestampMillis = 0; // Reads wait for the earlier entries, whose time may be reset.
+    }
     lastIndex = index;
     lastTimestampMillis = Math.max(lastTimestampMillis, entry.timestampMillis());
     switch (entry) {

@@ -53,9 +53,9 @@ import org.jspecify.annotations.Nullable;
  * index, the entry and the state: no wall clock, no local randomness, no unreplicated settings. A
  * replica restored from a snapshot behaves exactly like one that replayed the log.
  *
- * <p><b>Time.</b> The replicated clock is the largest timestamp of all entries so far; it does not
- * advance while an entry is applied. A read uses a <i>now</i> that may be ahead of it ({@link
- * #read}).
+ * <p><b>Time.</b> The replicated clock is the largest timestamp since the last {@link
+ * LogEntry.ResetClock}; it does not advance while an entry is applied. A read uses a <i>now</i>
+ * that may be ahead of it ({@link #read}).
  *
  * <p><b>Ownership.</b> Each command's slot is checked here, when the command takes effect; the
  * result is {@link Reply.Elsewhere} if this shard does not own the slot. The state machine serves
@@ -209,6 +209,7 @@ public final class ShardStateMachine {
         return result;
       }
       case LogEntry.Advance advance -> {}
+      case LogEntry.ResetClock reset -> resetClock(reset);
       case LogEntry.Sweep sweep -> {
         for (DatabaseKey each : sweep.keys()) {
           if (!locks.isLocked(each)) {
@@ -270,6 +271,17 @@ public final class ShardStateMachine {
     }
     state.term = entryTerm;
     state.index = entryIndex;
+  }
+
+  private void resetClock(LogEntry.ResetClock reset) {
+    if (reset.term() == state.term
+        && reset.timestampMillis() < state.replicatedTimeMillis
+        && !hasExpiredKeys()) {
+      state.replicatedTimeMillis = reset.timestampMillis();
+      state.clock.reset();
+      databases.beginWrite(state.replicatedTimeMillis, state.version());
+      moves.endExport(); // Its destination derives expirations from times that never decrease.
+    }
   }
 
   private void evict(List<BatchItem.Watched> keys) {
@@ -880,6 +892,12 @@ public final class ShardStateMachine {
    */
   public long firstExpiresAtMillis() {
     return databases.firstExpiresAtMillis();
+  }
+
+  /** Whether a key or hash field has expired by the replicated clock, and is still stored. */
+  public boolean hasExpiredKeys() {
+    long first = firstExpiresAtMillis();
+    return first >= 0 && first <= state.replicatedTimeMillis;
   }
 
   /**

@@ -272,6 +272,9 @@ public final class FeatureLevel {
    */
   public static final int METERED_STEPS = 6;
 
+  /** From this level on, an entry can set the replicated clock back. */
+  public static final int CLOCK_RESET = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

@@ -518,6 +518,7 @@ public final class EntryCodec {
       case LogEntry.Libraries all ->
           control.setLibraries(
               Libraries.newBuilder().setVersion(all.version()).addAllTexts(all.texts()));
+      case LogEntry.ResetClock reset -> control.getResetClockBuilder().setTerm(reset.term());
       case LogEntry.Scripts scripts -> control.getScriptsBuilder().addAllTexts(scripts.texts());
       case LogEntry.Move move -> control.setMove(move.step());
       case LogEntry.Chunk chunk ->
@@ -581,6 +582,7 @@ public final class EntryCodec {
               timestamp,
               control.getLibraries().getVersion(),
               control.getLibraries().getTextsList());
+      case RESET_CLOCK -> new LogEntry.ResetClock(timestamp, control.getResetClock().getTerm());
       case SCRIPTS -> new LogEntry.Scripts(timestamp, control.getScripts().getTextsList());
       case MOVE -> new LogEntry.Move(timestamp, control.getMove());
       case PIECE ->

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * An entry in a shard's Raft log. Every release must be able to read every type that an older
  * release wrote.
  *
- * <p>Each entry carries the leader's time at its creation. The replicated clock never goes
- * backward, regardless of that timestamp.
+ * <p>Each entry carries the leader's time at its creation. Only a {@link ResetClock} can set the
+ * replicated clock back.
  */
 public sealed interface LogEntry {
   /** The leader's time when it created the entry, in Unix milliseconds. */
@@ -87,6 +87,14 @@ public sealed interface LogEntry {
    * the clock has not reached.
    */
   record Advance(long timestampMillis) implements LogEntry {}
+
+  /**
+   * Sets the replicated clock to the timestamp. It does not set it back while an expired key is
+   * stored, which would reappear. From feature level 7 on.
+   *
+   * @param term the entry is a no-op in any other term, whose entries may have the old time
+   */
+  record ResetClock(long timestampMillis, long term) implements LogEntry {}
 
   /** Removes these keys if they have expired by the replicated clock at this entry. */
   record Sweep(long timestampMillis, List<DatabaseKey> keys) implements LogEntry {}

@@ -123,6 +123,7 @@ class EntryCodecTest {
             + "12023634");
     golden(new LogEntry.Scripts(5, List.of(ByteString.copyFromUtf8("a"))), "020805f201030a0161");
     golden(new LogEntry.Archived(5, 7, true, 3), "020805c20206080710011806");
+    golden(new LogEntry.ResetClock(5, 7), "0208059203020807");
     golden(new LogEntry.Raise(5, 1), "02080542020801");
     golden(
         new LogEntry.Move(

@@ -81,7 +81,7 @@ final class ReplicaAgreementSimulationTest {
   }
 
   @ParameterizedTest(name = "level {0}, then {1}")
-  @CsvSource({"2, 2", "2, 3", "3, 3", "4, 5", "5, 5"})
+  @CsvSource({"2, 2", "2, 3", "3, 3", "4, 5", "5, 5", "7, 7"})
   void replicasAgreeAfterEveryEntry(int firstLevel, int lastLevel) {
     Set<Event> seen = EnumSet.noneOf(Event.class);
     Set<Event> expected = EnumSet.allOf(Event.class);
@@ -170,6 +170,14 @@ final class ReplicaAgreementSimulationTest {
       }
     }
 
+    /** The next entry has the old time again. */
+    private void resetClock() throws IOException {
+      ShardStateMachine leader = owner.leader();
+      if (leader.featureLevel() >= FeatureLevel.CLOCK_RESET && random.nextInt(20) == 0) {
+        commit(owner, new LogEntry.ResetClock(nowMillis / 2, leader.appliedTerm()));
+      }
+    }
+
     private void step() throws IOException {
       LogEntry anyEntry = history.next();
       nowMillis = Math.max(nowMillis, anyEntry.timestampMillis());
@@ -180,6 +188,7 @@ final class ReplicaAgreementSimulationTest {
         commit(owner, new LogEntry.Scripts(nowMillis, scripts));
       }
       archive();
+      resetClock();
       switch (random.nextInt(40)) {
         case 0, 1, 2, 3, 4, 5, 6, 7, 8, 9 -> sweep();
         case 10, 11 -> evict();
