@@ -21,6 +21,9 @@ import java.util.Map;
  * set was acknowledged never reappears. Each key is set once.
  */
 public final class ExpiryChecker {
+  /** Part of the violation of a key that has expired early. */
+  public static final String EARLY = ": missing ";
+
   private ExpiryChecker() {}
 
   /** An operation on a key. */
@@ -105,7 +108,7 @@ public final class ExpiryChecker {
       if (!ok.result() && after > 0 && read.completedNanos() - set.invokedNanos() < ttl - slack) {
         violations.add(
             action.key
-                + ": missing "
+                + EARLY
                 + millis(read.completedNanos() - set.invokedNanos())
                 + " ms after "
                 + action

@@ -279,7 +279,12 @@ public interface Cluster extends AutoCloseable {
 
   /** Whether all nodes are reachable and all shards are healthy. */
   default boolean isHealthy(ClusterStatus status) {
-    return status.getHealth() == Health.HEALTH_OK
+    // No fault resets a shard's clock, which follows a jump of the majority only slowly.
+    boolean hasOnlyWrongClocks =
+        status.getRemediesCount() > 0
+            && status.getRemediesList().stream()
+                .allMatch(remedy -> remedy.getCommand().equals("flotilla reset-clocks"));
+    return (status.getHealth() == Health.HEALTH_OK || hasOnlyWrongClocks)
         && status.getNodesCount() == nodes()
         && status.getNodesList().stream().allMatch(NodeStatus::getReachable);
   }

@@ -277,11 +277,11 @@ final class ChaosRun {
               .getOrDefault(name, (r, p) -> unknown(name))
               .apply(plan.keyPrefix(), processes);
       if (workload instanceof ExpiryWorkload expiry
-          && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)) {
+          && Faults.movesClusterTime(plan.faults(), plan.nodes())) {
         expiry.allowClockJumps();
       }
       if (workload instanceof LeaseWorkload lease
-          && Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)
+          && Faults.movesClusterTime(plan.faults(), plan.nodes())
           && (plan.workloads().contains("slots") || plan.faults().contains("reshape"))) {
         lease.allowEarlyExpiration();
       }
@@ -319,7 +319,7 @@ final class ChaosRun {
                 new DirectoryArchive(cluster, directory.resolve("continuous-backup"), environment),
                 all,
                 plan.archivePoints(),
-                Faults.extras(plan.faults()).contains(NodeProcesses.Extra.CLOCKS)));
+                Faults.movesClusterTime(plan.faults(), plan.nodes())));
       }
     }
   }

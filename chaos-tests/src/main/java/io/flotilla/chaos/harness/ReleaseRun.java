@@ -73,7 +73,8 @@ record ReleaseRun(
               Mode.ACROSS_SHARDS,
               3,
               Duration.ofMinutes(7),
-              names("kill pause isolate lossy transfer snapshot clock-jump memory-limit reshape"),
+              names(
+                  "kill pause isolate lossy transfer snapshot clock-majority memory-limit reshape"),
               names("append bank pipeline multi-key persist lease search import backup slots")),
           // With few workloads, because they compete with the measured clients.
           new ReleaseRun(

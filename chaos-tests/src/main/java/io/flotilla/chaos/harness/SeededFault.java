@@ -1,5 +1,6 @@
 package io.flotilla.chaos.harness;
 
+import io.flotilla.chaos.check.ExpiryChecker;
 import io.flotilla.chaos.nemesis.LivenessCheck;
 import io.flotilla.chaos.nemesis.Quarantines;
 import io.flotilla.chaos.nemesis.StalledTruncation;
@@ -215,6 +216,18 @@ record SeededFault(
             List.of("ttl"),
             20,
             List.of(DIGESTS_DIFFER)),
+        new SeededFault(
+            "own-clock",
+            "a node trusts its wall clock instead of the majority's",
+            List.of(
+                new Edit(
+                    NODE + "timing/MajorityClock.java",
+                    "if (followsWallClock) {",
+                    "if (wall > 0) {")),
+            List.of("clock-jump", "transfer"),
+            List.of("ttl"),
+            60,
+            List.of(ExpiryChecker.EARLY)),
         new SeededFault(
             "chance-spop",
             "SPOP picks a different random member on each replica",

@@ -101,7 +101,7 @@ public final class Faults {
   /** Maximum wait for nodes whose addresses changed. */
   private static final Duration ADDRESS_CHANGE_TIMEOUT = Duration.ofSeconds(60);
 
-  private static final Duration STROBE = Duration.ofMillis(150);
+  private static final String CLOCK_MAJORITY_NAME = "clock-majority";
   private static final Duration STUTTER_PAUSED = Duration.ofMillis(180);
   private static final Duration STUTTER_RUNNING = Duration.ofMillis(20);
 
@@ -182,8 +182,18 @@ public final class Faults {
             new Named(
                 LOSE_AFTER_CHANGE_NAME, ClusterType.PROCESSES, PermanentLoss::loseAfterChange),
             new Named(FAIL_POINT_NAME, ClusterType.PROCESSES, FailPoints::inject),
-            new Named("clock-jump", ClusterType.PROCESSES, Faults::clockJump),
-            new Named("clock-strobe", ClusterType.PROCESSES, Faults::clockStrobe),
+            new Named(
+                "clock-jump",
+                ClusterType.PROCESSES,
+                (context, random) -> context.clocks().jump(random)),
+            new Named(
+                CLOCK_MAJORITY_NAME,
+                ClusterType.PROCESSES,
+                (context, random) -> context.clocks().jumpMajority(random)),
+            new Named(
+                "clock-strobe",
+                ClusterType.PROCESSES,
+                (context, random) -> context.clocks().strobe(random)),
             new Named("loss", ClusterType.CONTAINERS, Faults::loss),
             new Named("disconnect", ClusterType.CONTAINERS, Faults::disconnect),
             new Named("client-side", ClusterType.CONTAINERS, Faults::clientSide),
@@ -209,6 +219,7 @@ public final class Faults {
           Map.entry(PAUSE_LONG_NAME, "takes over a minute each time"),
           Map.entry(DISK_FULL_NAME, "mounts file systems, which requires root"),
           Map.entry("clock-jump", "runs an instrumented build with settable clocks"),
+          Map.entry(CLOCK_MAJORITY_NAME, "runs an instrumented build with settable clocks"),
           Map.entry("clock-strobe", "runs an instrumented build with settable clocks"),
           Map.entry(STILL_DISK_NAME, "pauses and kills a majority, and is slow"),
           Map.entry(
@@ -300,13 +311,21 @@ public final class Faults {
     return !Collections.disjoint(names, LOAD_FAULTS);
   }
 
+  /** Whether these faults can set half of the clocks or more, so that TTLs need not be exact. */
+  public static boolean movesClusterTime(Collection<String> names, int nodes) {
+    return names.contains(CLOCK_MAJORITY_NAME)
+        || (nodes < 3 && extras(names).contains(NodeProcesses.Extra.CLOCKS));
+  }
+
   /** Returns the capabilities that the cluster must be started with for these faults. */
   public static Set<NodeProcesses.Extra> extras(Collection<String> names) {
     Set<NodeProcesses.Extra> extras = EnumSet.noneOf(NodeProcesses.Extra.class);
     if (names.contains(DISK_FULL_NAME)) {
       extras.add(NodeProcesses.Extra.SMALL_DISKS);
     }
-    if (names.contains("clock-jump") || names.contains("clock-strobe")) {
+    if (names.contains("clock-jump")
+        || names.contains("clock-strobe")
+        || names.contains(CLOCK_MAJORITY_NAME)) {
       extras.add(NodeProcesses.Extra.CLOCKS);
     }
     if (names.contains(POWER_LOSS_NAME)) {
@@ -617,67 +636,6 @@ public final class Faults {
       }
       LockSupport.parkNanos(Duration.ofMillis(200).toNanos());
     }
-  }
-
-  /**
-   * Skews clocks. Healing sometimes resets them; otherwise they stay skewed until the next jump.
-   */
-  private static Injected clockJump(NemesisContext context, Random random) {
-    Target target = Target.any(random, ONE, MINORITY, LEADER, METADATA_LEADER, ALL);
-    List<Integer> nodes = target.choose(context.cluster(), random);
-    StringBuilder description = new StringBuilder(target.describe(nodes));
-    for (int node : nodes) {
-      Duration ahead = skew(random);
-      context.cluster().setClock(node, ahead);
-      description.append(' ').append(ahead.toMillis()).append(" ms");
-    }
-    boolean reset = random.nextInt(3) == 0;
-    return new Injected(
-        description.toString(),
-        seconds(random, 1, 4),
-        () -> {
-          if (reset) {
-            nodes.forEach(node -> context.cluster().setClock(node, Duration.ZERO));
-          }
-        });
-  }
-
-  /** Returns a log-uniform offset between 100 ms and one hour, in either direction. */
-  private static Duration skew(Random random) {
-    double magnitude = 2 + random.nextDouble() * (Math.log10(3_600_000) - 2);
-    long millis = Math.round(Math.pow(10, magnitude));
-    return Duration.ofMillis(random.nextBoolean() ? millis : -millis);
-  }
-
-  /** Flips a clock back and forth several times per second. */
-  private static Injected clockStrobe(NemesisContext context, Random random) {
-    Target target = Target.any(random, ONE, LEADER);
-    int node = target.choose(context.cluster(), random).getFirst();
-    Duration ahead = skew(random);
-    AtomicBoolean stopped = new AtomicBoolean();
-    Thread strobe =
-        Thread.ofPlatform()
-            .name("strobe")
-            .daemon(true)
-            .start(() -> {
-              while (!stopped.get()) {
-                context.cluster().setClock(node, ahead);
-                LockSupport.parkNanos(STROBE.toNanos());
-                context.cluster().setClock(node, Duration.ZERO);
-                LockSupport.parkNanos(STROBE.toNanos());
-              }
-            });
-    return new Injected(
-        target.describe(List.of(node)) + ' ' + ahead.toMillis() + " ms, strobing",
-        seconds(random, 2, 5),
-        () -> {
-          stopped.set(true);
-          try {
-            strobe.join();
-          } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-          }
-        });
   }
 
   /** Drops incoming packets at random, including those from clients. */

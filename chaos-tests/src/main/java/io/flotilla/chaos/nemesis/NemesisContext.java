@@ -38,6 +38,7 @@ public final class NemesisContext {
   private final Consumer<String> violations;
   private final LivenessCheck liveness;
   private final Quarantines quarantines;
+  private final ClockFaults clocks;
   private final boolean plain;
 
   /** For each node, the number of faults that expect its exit and have not restarted it yet. */
@@ -57,6 +58,7 @@ public final class NemesisContext {
       Duration livenessLimit,
       Consumer<String> violations) {
     this.quarantines = new Quarantines(cluster);
+    this.clocks = new ClockFaults(cluster);
     this.plain = plain;
     this.liveness = new LivenessCheck(this, livenessLimit);
     this.transcript = transcript;
@@ -83,6 +85,10 @@ public final class NemesisContext {
       return processes;
     }
     throw new IllegalStateException("this fault is for processes only");
+  }
+
+  ClockFaults clocks() {
+    return clocks;
   }
 
   /** The run's liveness check. */

@@ -44,9 +44,8 @@ public final class ExpiryWorkload implements Workload {
   }
 
   /**
-   * Widens the slack for runs with clock jumps. A new leader uses its own clock, so no other clock
-   * can determine how long a key must live. An expired key still must not reappear, and the log
-   * checker verifies the rest from the log's timestamps.
+   * Widens the slack for runs in which a majority of the clocks jumps. An expired key still must
+   * not reappear, and the log checker verifies the rest from the log's timestamps.
    */
   public void allowClockJumps() {
     slack = CLOCK_JUMP_SLACK;

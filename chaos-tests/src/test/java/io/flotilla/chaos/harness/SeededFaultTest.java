@@ -78,7 +78,7 @@ final class SeededFaultTest {
 
   @Test
   void everyEditMatchesSourceExactlyOnce() throws IOException {
-    assertThat(SeededFault.all()).hasSize(33);
+    assertThat(SeededFault.all()).hasSize(34);
     List<SeededFault.Edit> edits =
         new ArrayList<>(InstrumentedBuilds.edits(EnumSet.allOf(Extra.class)));
     SeededFault.all().forEach(fault -> edits.addAll(fault.edits()));
