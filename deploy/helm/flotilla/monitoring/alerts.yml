@@ -31,6 +31,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has a wrong clock, and does not lead. Synchronize its host with NTP."
           manual: docs/troubleshooting.md#a-clock-is-off
+      - alert: FlotillaClocksDisagree
+        expr: max by (job) (flotilla_clock_disputed) == 1
+        for: 15s
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards serve nothing until the nodes agree on the time. Correct the wrong clock, or start the missing nodes."
+          manual: docs/troubleshooting.md#a-clock-is-off
       - alert: FlotillaShardClockOff
         expr: max by (job, shard) (abs(flotilla_shard_clock_offset_seconds)) > 5
         for: 15s

@@ -69,7 +69,8 @@ final class ReleasePages {
     return format(
         """
         %sThe runs ended on %s, on %s%s.
-        [The results](../%s) include each run's command. Faults not reached: %s.
+        [The results](../%s) include each run's command.
+        Faults not reached: %s.
 
         | Run | Seconds of faults | Successful operations | Rejected | Outcome unknown | Faults | Violations |
         |---|---:|---:|---:|---:|---:|---:|

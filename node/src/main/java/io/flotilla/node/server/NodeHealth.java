@@ -249,7 +249,7 @@ final class NodeHealth {
     if (disk.isLow()) {
       return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
     }
-    if (MajorityClock.isAlarming(peers.clock().ownAheadMillis())) {
+    if (peers.clock().isDisputed() || MajorityClock.isAlarming(peers.clock().ownAheadMillis())) {
       return LeaderFitness.WRONG_CLOCK;
     }
     if (isUnresolved()) {

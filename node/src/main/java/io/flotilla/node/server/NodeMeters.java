@@ -349,6 +349,10 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.clock.offset.seconds",
         "How far the node's wall clock is ahead of the cluster's time; negative if it is behind.",
         () -> node.peers().clock().ownAheadMillis() / 1000);
+    metrics.gauge(
+        "flotilla.clock.disputed",
+        "1 while the running nodes' clocks disagree, and are too few to outvote the wrong one.",
+        () -> node.peers().clock().isDisputed() ? 1 : 0);
     metrics.gauges(
         "flotilla_node_fault",
         "1 while the node's disk is stalled or slow, or one of its ports or links is cut off.",

@@ -192,10 +192,15 @@ public final class MajorityClock {
     return Math.abs(wall - estimate) <= TOLERANCE_MILLIS ? wall : estimate;
   }
 
-  /** How far this node's wall clock is ahead of the cluster's time. */
+  /** Whether the known clocks are far apart, and too few to tell which of them are right. */
+  public boolean isDisputed() {
+    return agreement == Agreement.DISPUTED;
+  }
+
+  /** How far this node's wall clock is ahead; 0 in a dispute, in which it may be the right one. */
   public long ownAheadMillis() {
     long wall = wallMillis.getAsLong();
-    return wall - correct(wall);
+    return isDisputed() ? 0 : wall - correct(wall);
   }
 
   /** Returns how far a clock's current time is ahead of the cluster's; 0 unless it is alarming. */

@@ -114,6 +114,7 @@ final class MajorityClockTest {
     millis += HOUR;
     assertThat(n[1].knowsTime()).isFalse();
     assertThat(n[2].clock.isKnown(() -> true)).isFalse();
+    assertThat(n[1].clock.ownAheadMillis()).as("the right clock is not blamed").isZero();
 
     n[1].ping(n[0]);
     n[2].aheadMillis = 0;
