@@ -240,6 +240,20 @@ final class FollowCommandTest extends FollowFixture {
   }
 
   @Test
+  void flotillaSourceNeedsStoppedWriters() throws IOException {
+    try (ProcessCluster other = ProcessCluster.startStable(1, "--plain")) {
+      int port = other.client(0).getPort() + TestPorts.PLAIN_OFFSET;
+      String url = "redis://127.0.0.1:" + port;
+      try (Client client = new Client(port)) {
+        client.call("SET order paid");
+      }
+      assertThat(cutOver(url).awaitExit(1)).contains("is a Flotilla cluster", "--writes-stopped");
+      assertThat(cutOver(url, "--writes-stopped").awaitExit(0)).contains("0 differ");
+    }
+    awaitInFlotilla("GET order", "paid");
+  }
+
+  @Test
   void sourceWithoutConfigNeedsStoppedWriters() throws IOException {
     Source source = source("--rename-command", "CONFIG", "");
     Relay relay = closeLater(new Relay(source));

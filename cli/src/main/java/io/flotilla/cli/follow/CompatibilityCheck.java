@@ -3,6 +3,7 @@ package io.flotilla.cli.follow;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.redis.RedisConnection;
 import io.flotilla.cli.redis.RedisSource;
+import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.cli.redis.SourceIndexes;
 import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.admin.ClusterStatus;
@@ -328,6 +329,9 @@ final class CompatibilityCheck {
   }
 
   private void settings(RedisConnection master) throws IOException {
+    if (!options.writesStopped() && source.masters().stream().anyMatch(ServerInfo::isFlotilla)) {
+      report.addFindings(WriteRefusal.UNSTOPPABLE);
+    }
     for (String name : SETTINGS) {
       String theirs = master.setting(name);
       if (theirs == null) {

@@ -42,7 +42,7 @@ final class Standby {
     ServerInfo server = redis.refreshSingle();
     if (server.majorVersion() < 7
         || !server.fields().containsKey("master_replid")
-        || server.fields().containsKey("flotilla_version")) {
+        || server.isFlotilla()) {
       throw new CliException(
           ExitCode.REFUSED,
           "unsupported-target",

@@ -30,6 +30,9 @@ import org.jspecify.annotations.Nullable;
 final class WriteRefusal {
   static final String MIN_REPLICAS = "min-replicas-to-write";
 
+  static final String UNSTOPPABLE =
+      "The source is a Flotilla cluster, whose writes the cut-over cannot stop. Stop all writers yourself and pass --writes-stopped.";
+
   /** Redis ignores the other setting while this one is 0. */
   private static final String MAX_LAG = "min-replicas-max-lag";
 
@@ -83,6 +86,9 @@ final class WriteRefusal {
   static List<OriginalSettings> readSettings(RedisSource source) throws IOException {
     List<OriginalSettings> all = new ArrayList<>();
     for (ServerInfo master : source.masters()) {
+      if (master.isFlotilla()) { // Up to 0.4.0, it accepts the setting and ignores it.
+        throw new CliException(ExitCode.REFUSED, "source-refused", UNSTOPPABLE);
+      }
       all.add(readSettings(master.address(), source.connection(master.address())));
     }
     return all;

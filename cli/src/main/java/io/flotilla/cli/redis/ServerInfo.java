@@ -70,6 +70,10 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
         .toList();
   }
 
+  public boolean isFlotilla() {
+    return fields.containsKey("flotilla_version");
+  }
+
   boolean isSentinel() {
     return fields.containsKey("sentinel_masters");
   }

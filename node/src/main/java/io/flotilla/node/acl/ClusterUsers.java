@@ -4,6 +4,7 @@ import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.clusterwide.MetadataEditor.AttemptOutcome;
 import io.flotilla.node.clusterwide.MultiStepChange;
+import io.flotilla.node.clusterwide.Unconfirmed;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.proto.admin.ImportUsersResponse;
 import io.flotilla.proto.metadata.MetadataEntry;
@@ -312,9 +313,7 @@ public final class ClusterUsers {
     List<String> unconfirmed = unconfirmedNodes(cluster, cluster.metadata(), timeout);
     if (!unconfirmed.isEmpty()) {
       throw new CommandException(
-          "UNCONFIRMED ACL change committed; node "
-              + String.join(", ", unconfirmed)
-              + " has not confirmed it and may still enforce the previous rules");
+          Unconfirmed.error("ACL change committed", unconfirmed, "enforce the previous rules"));
     }
   }
 }

@@ -6,6 +6,7 @@ import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.backup.BackupException;
 import io.flotilla.node.backup.BackupMetadataFields;
 import io.flotilla.node.backup.ClusterBackup;
+import io.flotilla.node.commands.Restrictions;
 import io.flotilla.node.config.TextFile;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
@@ -151,7 +152,7 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.verification =
         new ReplicaVerification(
             nodeRpc, grpc, new ReplicaDigests(grpc, executor), executor, checks);
-    this.settings = new ConfigHandlers(node.settings());
+    this.settings = new ConfigHandlers(node.settings(), changes -> Restrictions.confirm(clients.leaders(), changes));
     this.draining = new NodeDrain(node.membership(), nodeRpc);
     SlotOperations records = new SlotOperations(clients.migration(), clients.clock()::nowMillis);
     this.operations =

@@ -2,6 +2,7 @@ package io.flotilla.node.admin;
 
 import io.flotilla.node.commands.ConfigParameters;
 import io.flotilla.node.commands.IgnoredParameters;
+import io.flotilla.node.commands.Restrictions;
 import io.flotilla.node.metadata.AmbiguousConflictException;
 import io.flotilla.node.metadata.LeaderZone;
 import io.flotilla.node.metadata.MetadataGroup;
@@ -21,6 +22,7 @@ import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.statemachine.metadata.ApplyResult;
+import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSetting;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import io.flotilla.statemachine.settings.ValueSyntax.BadValue;
@@ -31,8 +33,10 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletionException;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Lists cluster and node settings, and changes cluster settings. */
@@ -45,9 +49,16 @@ final class ConfigHandlers {
 
   private final SettingsHandler node;
   private final IgnoredParameters ignored = new IgnoredParameters();
+  private final Function<Map<String, String>, Reply> confirmation;
 
-  ConfigHandlers(SettingsHandler node) {
+  /**
+   * Creates the handlers.
+   *
+   * @param confirmation implements {@link Restrictions#confirm}
+   */
+  ConfigHandlers(SettingsHandler node, Function<Map<String, String>, Reply> confirmation) {
     this.node = node;
+    this.confirmation = confirmation;
   }
 
   /** The pattern is a shell glob; unlike Redis patterns, it supports {@code {a,b}}. */
@@ -99,6 +110,7 @@ final class ConfigHandlers {
     if (!value.equals(change.previousValue())) {
       ignored.changed(known.name());
     }
+    confirm(known, value);
     return SetConfigResponse.newBuilder()
         .setValue(value)
         .setPreviousValue(change.previousValue())
@@ -109,11 +121,21 @@ final class ConfigHandlers {
   ResetConfigResponse reset(ClusterContext cluster, ResetConfigRequest request) {
     ClusterSetting<?> known = clusterSetting(request.getName());
     Change change = put(cluster, known, known.initialValue(), request.getExpectedVersion());
+    String value = known.defaultValue(cluster.state().get().getFeatureLevel());
+    confirm(known, value);
     return ResetConfigResponse.newBuilder()
         .setPreviousValue(change.previousValue())
-        .setDefaultValue(known.defaultValue(cluster.state().get().getFeatureLevel()))
+        .setDefaultValue(value)
         .setVersion(change.version())
         .build();
+  }
+
+  private void confirm(ClusterSetting<?> setting, String value) {
+    Map<String, String> change = Map.of(setting.name(), value);
+    if (Restrictions.areAmong(change) && confirmation.apply(change) instanceof Reply.Error error) {
+      throw new AdminException(
+          Kind.UNKNOWN_OUTCOME, "setting-unconfirmed", error.text().split(" ", 2)[1]);
+    }
   }
 
   /**

@@ -2,6 +2,7 @@ package io.flotilla.node.clusterwide;
 
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Pause;
 import io.flotilla.node.session.Session;
@@ -11,8 +12,6 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Map;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * The effect of CLIENT PAUSE and UNPAUSE: on one node at the cluster port, and on all nodes at the
@@ -25,15 +24,16 @@ import org.slf4j.LoggerFactory;
  * <p>Thread-safe.
  */
 public final class ClientPause {
-  private static final Logger LOG = LoggerFactory.getLogger(ClientPause.class);
   private static final String PREFIX = "pause/";
 
   /** Sorts before the pauses, so that a node that catches up never applies one that has ended. */
   private static final String END = PREFIX;
 
+  private final PeerQueries queries;
   private final SharedValues shared;
 
   public ClientPause(PeerQueries queries, SharedValues shared) {
+    this.queries = queries;
     this.shared = shared;
     shared.subscribe(
         PREFIX,
@@ -52,8 +52,8 @@ public final class ClientPause {
   }
 
   /**
-   * Starts a pause. A plain client gets its reply after the writes in flight have completed, so the
-   * data that it reads next stays unchanged.
+   * Starts a pause. The client gets OK after the writes in flight have completed, so the data that
+   * it reads next stays unchanged.
    */
   public void start(Session session, long millis, boolean all, ReplyCallback callback) {
     SessionContext context = session.context();
@@ -61,7 +61,8 @@ public final class ClientPause {
     Pause requested = Pause.starting(now, millis, all);
     if (!session.isPlain()) {
       context.clients().pause(now, requested);
-      callback.complete(Reply.OK);
+      queries.askAll(
+          session, Query.CLIENT_PAUSE, new byte[0][], answers -> outcome(session, answers), callback);
       return;
     }
     synchronized (this) {
@@ -71,26 +72,22 @@ public final class ClientPause {
           PREFIX + context.router().table().self().hex(),
           Math.max(0, pause.untilMillis() - now) + " " + pause.all());
     }
-    shared.spread(session, Query.CLIENT_PAUSE, answers -> outcome(context, answers), callback);
+    shared.spread(session, Query.CLIENT_PAUSE, answers -> outcome(session, answers), callback);
   }
 
-  /**
-   * Each node that has paused answers with its ID. A missing one is no error, because failover and
-   * maintenance scripts pause clients while a node is down.
-   */
-  private static Reply outcome(SessionContext context, List<List<byte[]>> answers) {
-    ClusterView view = context.router().table().view();
+  /** Each node that has paused, and has no write in flight, answers with its ID. */
+  private static Reply outcome(Session session, List<List<byte[]>> answers) {
+    RouteTable routes = session.context().router().table();
     List<String> paused = answers.stream().flatMap(List::stream).map(Ascii::text).toList();
     List<String> missing =
-        view.nodes().values().stream()
+        routes.view().nodes().values().stream()
+            .filter(node -> session.isPlain() || node.id().equals(routes.self()))
             .filter(node -> !paused.contains(node.id().hex()))
             .map(ClusterView.Node::name)
-            .sorted()
             .toList();
-    if (!missing.isEmpty()) {
-      LOG.warn("nodes have not confirmed CLIENT PAUSE and may still write: nodes={}", missing);
-    }
-    return Reply.OK;
+    return missing.isEmpty()
+        ? Reply.OK
+        : Unconfirmed.error("the pause has begun", missing, "write");
   }
 
   /** Ends the pause. */

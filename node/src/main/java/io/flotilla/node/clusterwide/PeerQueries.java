@@ -2,6 +2,7 @@ package io.flotilla.node.clusterwide;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.routing.RouteTable;
@@ -23,11 +24,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
 import java.util.function.BiFunction;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
@@ -44,8 +47,8 @@ import org.jspecify.annotations.Nullable;
  *   elements := count:varint block*
  * </pre>
  *
- * <p>A node that is down or does not answer in time is left out. An error on any node becomes the
- * reply. A connection runs one query at a time and reads no further request meanwhile.
+ * <p>A node that is down or does not answer in time is left out; see {@link #askAllNamingSilent}.
+ * An error on any node becomes the reply. A connection runs one query at a time and reads no further request meanwhile.
  *
  * <p>Thread-safe.
  */
@@ -210,6 +213,39 @@ public final class PeerQueries {
       Predicate<NodeId> others,
       Function<List<List<byte[]>>, Reply> merge,
       ReplyCallback callback) {
+    ask(session, query, argv, others, name -> {}, merge, callback);
+  }
+
+  /**
+   * Like {@link #askAll}, for a command that is incomplete without a node.
+   *
+   * @param merge also receives the names of the nodes that did not answer
+   */
+  public void askAllNamingSilent(
+      Session session,
+      Query query,
+      byte[][] argv,
+      BiFunction<List<List<byte[]>>, Set<String>, Reply> merge,
+      ReplyCallback callback) {
+    Set<String> silent = ConcurrentHashMap.newKeySet();
+    ask(
+        session,
+        query,
+        argv,
+        node -> true,
+        silent::add,
+        answers -> merge.apply(answers, silent),
+        callback);
+  }
+
+  private void ask(
+      Session session,
+      Query query,
+      byte[][] argv,
+      Predicate<NodeId> others,
+      Consumer<String> silent,
+      Function<List<List<byte[]>>, Reply> merge,
+      ReplyCallback callback) {
     if (!session.isPlain()) {
       askHere(session, query, argv, merge, callback);
     } else if (encodedBytes(Arrays.asList(argv)) > MAX_REQUEST_BYTES) {
@@ -217,7 +253,7 @@ public final class PeerQueries {
     } else {
       session
           .feature(QueryQueue.class, QueryQueue::new)
-          .add(() -> gather(session, query, argv, others, callback), merge, callback);
+          .add(() -> gather(session, query, argv, others, silent, callback), merge, callback);
     }
   }
 
@@ -234,7 +270,7 @@ public final class PeerQueries {
       ReplyCallback callback) {
     session
         .feature(QueryQueue.class, QueryQueue::new)
-        .add(() -> gather(session, query, argv.get(), node -> true, callback), merge, callback);
+        .add(() -> gather(session, query, argv.get(), node -> true, name -> {}, callback), merge, callback);
   }
 
   private void askHere(
@@ -274,6 +310,7 @@ public final class PeerQueries {
       Query query,
       byte[][] argv,
       Predicate<NodeId> others,
+      Consumer<String> silent,
       ReplyCallback callback) {
     List<CompletableFuture<Optional<List<byte[]>>>> answers = new ArrayList<>();
     try {
@@ -294,12 +331,17 @@ public final class PeerQueries {
     if (connected != null) {
       RouteTable routes = session.context().router().table();
       byte[] body = encode(new ByteSink(64), Arrays.asList(argv));
-      for (NodeId node : routes.view().nodes().keySet()) {
-        if (!node.equals(routes.self()) && others.test(node)) {
+      for (ClusterView.Node node : routes.view().nodes().values()) {
+        if (!node.id().equals(routes.self()) && others.test(node.id())) {
           answers.add(
               connected
-                  .call(node, query.subject(), body.length, out -> out.put(body), timeout)
-                  .handle((response, unreachable) -> answerOf(response)));
+                  .call(node.id(), query.subject(), body.length, out -> out.put(body), timeout)
+                  .handle((response, unreachable) -> {
+                    if (response == null) {
+                      silent.accept(node.name());
+                    }
+                    return answerOf(response);
+                  }));
         }
       }
     }

@@ -3,10 +3,12 @@ package io.flotilla.node.commands;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.PeerQueries.Request;
+import io.flotilla.node.clusterwide.Unconfirmed;
 import io.flotilla.node.session.ClientDescription;
 import io.flotilla.node.session.ClientState;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.CommandRegistry.Bindings;
+import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
@@ -16,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
+import java.util.Set;
 import java.util.function.Predicate;
 
 /**
@@ -41,7 +44,15 @@ public final class ClientList {
             CommandUtils.prompt((session, argv) -> verbatim(callerLine(session, argv) + "\n")))
         .inOrder(
             "client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
-        .inOrder("client|kill", queries.command(Query.CLIENT_KILL, ClientList::killed));
+        .inOrder("client|kill", 
+            (NodeCommand.Async)
+                (session, argv, callback) ->
+                    queries.askAllNamingSilent(
+                        session,
+                        Query.CLIENT_KILL,
+                        argv,
+                        (answers, silent) -> killed(argv, answers, silent),
+                        callback));
   }
 
   /** Returns the clients of this node that a command covers. */
@@ -200,11 +211,19 @@ public final class ClientList {
     return killed;
   }
 
-  private static Reply killed(byte[][] argv, List<List<byte[]>> answers) {
+  private static Reply killed(byte[][] argv, List<List<byte[]>> answers, Set<String> silent) {
     long killed = PeerQueries.sum(answers, 0);
+    if (!silent.isEmpty() && !(killed > 0 && selectsOneClient(argv))) {
+      return Unconfirmed.error("clients killed: " + killed, silent, "have matching clients");
+    }
     if (argv.length == 3) {
       return killed == 0 ? NO_SUCH_CLIENT : Reply.OK;
     }
     return Reply.integer(killed);
+  }
+
+  private static boolean selectsOneClient(byte[][] argv) {
+    return argv.length == 3
+        || (argv.length == 4 && Set.of("ID", "ADDR").contains(CommandUtils.upper(argv[2])));
   }
 }

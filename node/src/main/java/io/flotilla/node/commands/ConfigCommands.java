@@ -5,6 +5,7 @@ import static io.flotilla.statemachine.command.CommandFlag.LOADING;
 import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
+import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
@@ -67,9 +68,15 @@ final class ConfigCommands {
   private final ConfigParameters parameters;
   private final PeerQueries queries;
   private final ConfigPropagation propagation;
+  private final ClusterAccess cluster;
 
   ConfigCommands(
-      NodeInfo nodeInfo, ConfigParameters parameters, PeerQueries queries, SharedValues values) {
+      NodeInfo nodeInfo,
+      ConfigParameters parameters,
+      PeerQueries queries,
+      SharedValues values,
+      ClusterAccess cluster) {
+    this.cluster = cluster;
     this.propagation = new ConfigPropagation(parameters, queries, values);
     this.queries = queries;
     this.nodeInfo = nodeInfo;
@@ -202,9 +209,12 @@ final class ConfigCommands {
     String password = changes.password();
     Map<String, String> local = changes.local();
     Map<String, String> shared = changes.shared();
-    shared
-        .entrySet()
-        .removeIf(each -> each.getValue().equals(parameters.value(context, each.getKey())));
+    // A restriction is committed again: this node's view may be stale, and others must confirm it.
+    if (!Restrictions.areAmong(shared)) {
+      shared
+          .entrySet()
+          .removeIf(each -> each.getValue().equals(parameters.value(context, each.getKey())));
+    }
     if (password == null) {
       apply(session, local, shared, later);
       return;
@@ -242,11 +252,14 @@ final class ConfigCommands {
 
   /** The password and the other parameters are separate changes of the metadata. */
   private static Reply combined(Reply ofPassword, Reply ofRest) {
-    return ofRest instanceof Reply.Error error
-        ? Reply.error(
+    if (!(ofRest instanceof Reply.Error error)) {
+      return ofPassword;
+    }
+    return error.code().equals("UNCONFIRMED")
+        ? error
+        : Reply.error(
             "TIMEOUT partially applied: requirepass was set, but the rest of the command failed: "
-                + error.text())
-        : ofPassword;
+                + error.text());
   }
 
   /** Commits the cluster-wide changes, and applies the local ones if that succeeds. */
@@ -271,11 +284,24 @@ final class ConfigCommands {
                   session.hold(false);
                   if (failure == null) {
                     propagation.awaitSettings(
-                        session, applied -> propagation.set(session, local, later));
+                        session,
+                        applied ->
+                            propagation.set(
+                                session, local, reply -> confirm(session, shared, reply, later)));
                   } else {
                     later.complete(failed(first, failure));
                   }
                 }));
+  }
+
+  private void confirm(
+      Session session, Map<String, String> shared, Reply reply, NodeCommand.ReplyCallback later) {
+    if (reply instanceof Reply.Error || !Restrictions.areAmong(shared)) {
+      later.complete(reply);
+    } else {
+      new ClusterWideCommand(CommandRunner.Target.NODE, any -> Restrictions.confirm(cluster, shared))
+          .start(session, new byte[][] {Ascii.bytes("CONFIG")}, later);
+    }
   }
 
   private static Reply failed(String name, SettingsFailure failure) {

@@ -93,6 +93,7 @@ public final class ConfigParameters {
   }
 
   static final String REQUIREPASS = "requirepass";
+  private static final String MIN_REPLICAS = "min-replicas-to-write";
 
   private record Parameter(ValueSyntax type, Kind kind) {}
 
@@ -182,11 +183,6 @@ public final class ConfigParameters {
         ConfigParameters::memoryOrPercent,
         s -> s.clientMemoryLimit().toString(),
         (s, v) -> s.withClientMemoryLimit(ClientMemoryLimit.parse(v)));
-    local(
-        "flotilla-replica-reads",
-        choice("stale", "linearizable"),
-        s -> s.linearizableReplicaReads() ? "linearizable" : "stale",
-        (s, v) -> s.withLinearizableReplicaReads(v.equals("linearizable")));
     byName.put(
         "enable-debug-command",
         new Parameter(
@@ -239,11 +235,10 @@ public final class ConfigParameters {
     stored("activedefrag", YES_NO, "no");
 
     stored("busy-reply-threshold", integer(0, Long.MAX_VALUE), "5000");
-    stored("min-replicas-to-write", integer(0, INT_MAX), "0");
+    stored(MIN_REPLICAS, integer(0, INT_MAX), "0");
     stored("min-replicas-max-lag", integer(0, INT_MAX), "10");
 
     stored("cluster-node-timeout", integer(0, Long.MAX_VALUE), "15000");
-    stored("cluster-allow-reads-when-down", YES_NO, "no");
     stored("tracking-table-max-keys", integer(0, Long.MAX_VALUE), "1000000");
     stored("client-query-buffer-limit", memory(1 << 20), "1073741824");
     stored("list-max-ziplist-entries", integer(0, Long.MAX_VALUE), "512");
@@ -399,10 +394,26 @@ public final class ConfigParameters {
         parameter.kind() instanceof Kind.Shared shared
             ? shared.setting().validate(value, context.router().table().view().featureLevel())
             : parameter.type().normalize(value);
+    if (mainName(name).equals(MIN_REPLICAS)) {
+      requireWithinQuorum(context.router().table().view(), number(normalized));
+    }
     if (scope(name) == Scope.IGNORED && !normalized.equals(value(context, name))) {
       ignored.changed(name);
     }
     return normalized;
+  }
+
+  /** Accepts only as many replicas as every write already reaches besides its leader. */
+  private static void requireWithinQuorum(ClusterView view, long replicas) throws BadValue {
+    int guaranteed =
+        view.shards().stream().mapToInt(shard -> shard.replicas().size() / 2).min().orElse(0);
+    if (replicas > guaranteed) {
+      throw new BadValue(
+          "argument must be between 0 and "
+              + guaranteed
+              + " inclusive, which a shard's quorum guarantees. Use WAIT for more replicas, or"
+              + " CLIENT PAUSE to stop writes");
+    }
   }
 
   /** Returns the parameter's name in the cluster metadata, or null if it is not cluster-wide. */

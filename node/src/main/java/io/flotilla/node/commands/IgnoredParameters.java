@@ -27,15 +27,12 @@ public final class IgnoredParameters {
         "repl-backlog-size");
     add("Nodes do not authenticate to each other as Redis users", "masterauth", "masteruser");
     add(
-        "A write always needs a majority of its shard's replicas, and WAIT can wait for more",
+        "A write always needs a majority of its shard's replicas. A number beyond that is rejected",
         "min-replicas-to-write",
         "min-replicas-max-lag");
     add(
         "The node settings raft.election-min-millis and raft.election-max-millis control failover",
         "cluster-node-timeout");
-    add(
-        "A shard serves its slots regardless of the state of other shards",
-        "cluster-allow-reads-when-down");
     add(
         "Scripts are limited in steps instead of time; see command-max-steps",
         "busy-reply-threshold");

@@ -2,6 +2,7 @@ package io.flotilla.node.commands;
 
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.clusterwide.ClientPause;
+import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.SharedValues;
 import io.flotilla.node.pubsub.PubSubCommands;
@@ -91,6 +92,7 @@ public final class NodeCommands {
       ConfigParameters parameters,
       PeerQueries queries,
       SharedValues shared,
+      ClusterAccess cluster,
       List<CommandFeature> features) {
     CommandRegistry.Bindings bindings = new CommandRegistry.Bindings();
     ConnectionCommands.bind(bindings, nodeInfo);
@@ -100,7 +102,7 @@ public final class NodeCommands {
     long startupBytes = HeapStats.now().used(); // no shard is open yet
     LastSave lastSave = new LastSave(shared);
     new InfoCommand(nodeInfo, parameters, queries, lastSave, startupBytes).bind(bindings);
-    new ConfigCommands(nodeInfo, parameters, queries, shared).bind(bindings);
+    new ConfigCommands(nodeInfo, parameters, queries, shared, cluster).bind(bindings);
     new ServerCommands(nodeInfo).bind(bindings);
     new CommandLogCommands(queries).bind(bindings);
     LatencyCommands.bind(bindings, queries);

@@ -78,7 +78,6 @@ final class RedisParameters {
         .ignored("aof-load-corrupt-tail-max-size", integer(0, Long.MAX_VALUE), "0")
         .ignored("aof-load-truncated", YES_NO, "yes")
         .ignored("aof-rewrite-incremental-fsync", YES_NO, "yes")
-        .ignored("aof-timestamp-enabled", YES_NO, "no")
         .ignored("aof-use-rdb-preamble", YES_NO, "yes")
         .ignored("auto-aof-rewrite-min-size", memory(0), "67108864")
         .ignored("auto-aof-rewrite-percentage", integer(0, INT_MAX), "100")
@@ -90,6 +89,8 @@ final class RedisParameters {
         .ignored("loading-process-events-interval-bytes", integer(1024, INT_MAX), "524288")
         .readOnly("appenddirname", "")
         .readOnly("appendfilename", "");
+    new Group("For point-in-time recovery, enable the archive")
+        .readOnly("aof-timestamp-enabled", "no");
     new Group("SAVE and BGSAVE always write this file").readOnly("dbfilename", "dump.rdb");
     new Group("Payloads and files are always validated in full")
         .ignored("sanitize-dump-payload", choice("no", "yes", "clients"), "yes")
@@ -150,6 +151,7 @@ final class RedisParameters {
     new Group("A shard serves its slots regardless of the state of other shards")
         .readOnly("cluster-allow-pubsubshard-when-down", "yes");
     new Group("Use flotilla-replica-reads to prevent stale reads")
+        .readOnly("cluster-allow-reads-when-down", "yes")
         .readOnly("replica-serve-stale-data", "yes");
     new Group("The collected statistics cannot be changed")
         .readOnly("cluster-compatibility-sample-ratio", "0")
@@ -194,7 +196,7 @@ final class RedisParameters {
         .readOnly("lua-enable-deprecated-api", "no");
     new Group("TLS uses the tls.* node settings and the defaults of the JVM")
         .ignored("tls-session-cache-size", integer(0, INT_MAX), "20480")
-        .ignored("tls-session-cache-timeout", integer(0, INT_MAX), "86400")
+        .readOnly("tls-session-cache-timeout", "86400")
         .readOnly("tls-ca-cert-dir", "")
         .readOnly("tls-ciphers", "")
         .readOnly("tls-ciphersuites", "")

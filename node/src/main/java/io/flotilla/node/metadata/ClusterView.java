@@ -54,6 +54,7 @@ public final class ClusterView {
   private final boolean split;
   private final boolean crossSlot;
   private final boolean undeclaredKeys;
+  private final boolean linearizableReplicaReads;
   private final boolean movingSlots;
   private final Set<ShardId> removedShards;
   private final boolean plainPorts;
@@ -79,6 +80,8 @@ public final class ClusterView {
     this.crossSlot = transactions && ClusterSettings.CROSS_SLOT.in(settings.values(), featureLevel);
     this.undeclaredKeys =
         transactions && ClusterSettings.UNDECLARED_KEYS.in(settings.values(), featureLevel);
+    this.linearizableReplicaReads =
+        ClusterSettings.REPLICA_READS.in(settings.values(), featureLevel).equals("linearizable");
     this.movingSlots = b.movingSlots;
     this.removedShards = Set.copyOf(b.removedShards);
     this.plainPorts =
@@ -164,6 +167,11 @@ public final class ClusterView {
   /** Whether every plain client's script in database 0 may use keys on any shard. */
   public boolean allowsUndeclaredKeys() {
     return undeclaredKeys;
+  }
+
+  /** Whether reads on READONLY connections must be as fresh as the leader's. */
+  public boolean hasLinearizableReplicaReads() {
+    return linearizableReplicaReads;
   }
 
   /** Whether slots are being moved between shards. */

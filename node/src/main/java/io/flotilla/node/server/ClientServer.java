@@ -32,6 +32,8 @@ import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.node.metadata.MetadataCatchUp;
+import io.flotilla.node.metadata.MetadataGroup;
 import io.flotilla.node.migration.SlotOperations;
 import io.flotilla.node.peer.PeerCalls;
 import io.flotilla.node.peer.PeerMesh;
@@ -69,6 +71,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.settings.ClusterSettings;
 import java.io.IOException;
@@ -76,6 +79,7 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -189,7 +193,7 @@ final class ClientServer {
         new SessionContext(
             connections,
             slotLoad,
-            NodeCommands.registry(table, nodeInfo, parameters, queries, shared, features(rpc)),
+            NodeCommands.registry(table, nodeInfo, parameters, queries, shared, rpc.leaders(), features(rpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,
@@ -207,6 +211,8 @@ final class ClientServer {
             rpc.clock()::nowMillis,
             heap);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
+    MetadataCatchUp catchUp = new MetadataCatchUp(views, () -> barrier(node.member()));
+    sessionContext.checkMetadataWith(catchUp::isDone);
   }
 
   /**
@@ -378,6 +384,12 @@ final class ClientServer {
   /** Returns the client-side caches of this node's plain clients. */
   TrackingTable plainTracked() {
     return plainTracked;
+  }
+
+  private static CompletableFuture<ApplyResult> barrier(@Nullable ClusterMember member) {
+    return member == null
+        ? CompletableFuture.failedFuture(new IllegalStateException("the node is starting"))
+        : member.client().change(MetadataGroup.BARRIER, ClusterUsers.TIMEOUT);
   }
 
   /** Whether this node rejects remote clients while it has no password. */

@@ -21,6 +21,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Instant;
 import java.time.temporal.ChronoField;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -65,6 +66,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final AtomicInteger parked = new AtomicInteger();
   private volatile SessionSettings settings;
   private volatile @Nullable Forwarder forwarder;
+  private volatile BooleanSupplier hasCurrentMetadata = () -> true;
 
   /**
    * Creates the context.
@@ -105,6 +107,17 @@ public final class SessionContext implements RespServer.Sessions {
     this.largeReplyLog = new SlowLog(pool);
     this.scriptCalls = new ScriptCallReporter(this);
     this.replyMemory = new ReplyMemoryLimit(heap.pool());
+  }
+
+  /** Sets the check of whether the view has the changes made before this node started. */
+  public void checkMetadataWith(BooleanSupplier isCurrent) {
+    hasCurrentMetadata = isCurrent;
+  }
+
+  /** False also while the node may not know yet that the cluster forbids them. */
+  boolean allowsStaleReads() {
+    return hasCurrentMetadata.getAsBoolean()
+        && !router.table().view().hasLinearizableReplicaReads();
   }
 
   @Override

@@ -25,8 +25,6 @@ import java.util.concurrent.TimeUnit;
  * @param largeRequestLog the settings of COMMANDLOG's log of large requests
  * @param largeReplyLog the settings of its log of large replies
  * @param denialLogLength Redis's acllog-max-len
- * @param linearizableReplicaReads whether reads on READONLY connections are as fresh as the
- *     leader's
  * @param debugCommand whether DEBUG is allowed
  * @param parkMillis how long a command waits for its shard to have a ready leader (see {@link
  *     ParkedRequests}); from the node's configuration file
@@ -46,7 +44,6 @@ public record SessionSettings(
     SizeLogSettings largeRequestLog,
     SizeLogSettings largeReplyLog,
     int denialLogLength,
-    boolean linearizableReplicaReads,
     DebugAccess debugCommand,
     long parkMillis,
     long maxTransactionBytes)
@@ -65,7 +62,6 @@ public record SessionSettings(
           SizeLogSettings.DEFAULTS,
           SizeLogSettings.DEFAULTS,
           128,
-          false,
           DebugAccess.NO,
           1_500,
           RequestLimits.DEFAULT_MAX_REQUEST_BYTES);

@@ -135,7 +135,7 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
 
   /** The request kind for replica reads. */
   Kind replicaRead() {
-    return context.settings().linearizableReplicaReads() ? Kind.REPLICA_READ : Kind.STALE_READ;
+    return context.allowsStaleReads() ? Kind.STALE_READ : Kind.REPLICA_READ;
   }
 
   /** Whether the local replica is still too far behind after startup to serve reads. */

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.clusterwide.Unconfirmed;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.metadata.AmbiguousConflictException;
 import io.flotilla.node.metadata.FakeLog;
@@ -11,6 +12,7 @@ import io.flotilla.node.metadata.LocalMetadata;
 import io.flotilla.node.rpc.ClusterContext;
 import io.flotilla.node.rpc.SettingsHandler;
 import io.flotilla.proto.admin.ImportUsersResponse;
+import io.flotilla.proto.admin.ResetConfigRequest;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.SetConfigResponse;
 import io.flotilla.proto.admin.Setting;
@@ -28,7 +30,23 @@ final class ConfigHandlersTest {
   @AutoClose private final LocalMetadata metadata = new LocalMetadata();
   private final ClusterContext cluster =
       new ClusterContext(FakeLog.GROUP, metadata.group::state, metadata.hints, metadata.client);
-  private final ConfigHandlers handlers = new ConfigHandlers(new NoNodeSettings());
+  private final ConfigHandlers handlers =
+      new ConfigHandlers(
+          new NoNodeSettings(), changes -> Unconfirmed.error("committed", List.of("n3"), "differ"));
+
+  @Test
+  void restrictionFailsUnlessAllNodesConfirmIt() {
+    metadata.log.applies = true;
+    SetConfigRequest.Builder request = SetConfigRequest.newBuilder().setName("protected-mode");
+    assertThat(handlers.set(cluster, request.setValue("no").build()).getValue()).isEqualTo("no");
+
+    assertThatThrownBy(() -> handlers.set(cluster, request.setValue("yes").build()))
+        .hasMessageContaining("node n3 has not confirmed");
+    assertThatThrownBy(() ->
+            handlers.reset(
+                cluster, ResetConfigRequest.newBuilder().setName("protected-mode").build()))
+        .hasMessageContaining("node n3 has not confirmed");
+  }
 
   @Test
   void changeIsRetriedIfAnotherSettingChanged() {

@@ -30,7 +30,10 @@ final class SharedValuesTest {
   }
 
   private void pause(String arguments) {
-    atSlow.expect("CLIENT PAUSE " + arguments, "OK");
+    atSlow.expect(
+        "CLIENT PAUSE " + arguments,
+        "(error) UNCONFIRMED the pause has begun; node n7001, n7002 has not confirmed it and may"
+            + " still write");
   }
 
   private void exchange() {

@@ -9,9 +9,11 @@ import ch.qos.logback.core.read.ListAppender;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
+import io.flotilla.statemachine.command.FeatureLevel;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -77,6 +79,29 @@ final class ConfigParametersTest {
       other.expect("CONFIG RESETSTAT", "OK");
       assertThat(other.call("INFO stats")).contains("query_buffer_limit_disconnections:0");
     }
+  }
+
+  @Test
+  void minReplicasBeyondTheQuorumIsRejected() {
+    client.expect("CONFIG SET min-replicas-to-write 1 min-replicas-max-lag 1", "OK");
+    for (String name : List.of("min-replicas-to-write", "min-slaves-to-write")) {
+      assertThat(client.call("CONFIG SET hz 20 " + name + " 2")).contains("between 0 and 1");
+    }
+    client.expect(
+        "CONFIG GET hz min-replicas-to-write", "[\"hz\", \"10\", \"min-replicas-to-write\", \"1\"]");
+  }
+
+  @Test
+  void restrictionIsUnconfirmedEachTimeWhileAnOlderVersionRuns() {
+    String command = "CONFIG SET flotilla-replica-reads linearizable";
+    for (int i = 0; i < 2; i++) {
+      assertThat(client.call(command)).startsWith("(error) UNCONFIRMED change committed; node a ");
+    }
+    client.expect("CONFIG SET protected-mode no", "OK");
+
+    node.cluster.seen =
+        state -> state.setNodes(0, state.getNodes(0).toBuilder().setFeatureLevel(FeatureLevel.NEWEST));
+    client.expect(command, "OK").expect("CONFIG REWRITE", "OK");
   }
 
   @Test

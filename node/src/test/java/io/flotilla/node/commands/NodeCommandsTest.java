@@ -12,6 +12,7 @@ import io.flotilla.node.session.SessionSettings;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.node.shard.InMemoryShard;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -150,6 +151,27 @@ class NodeCommandsTest {
       await().until(() -> node.context.clients().pausedCount() == 1);
       node.wallMillis.addAndGet(60);
       other.expectNext("\"1\"");
+    }
+  }
+
+  @Test
+  void pauseIsUnconfirmedWhileAWriteIsInFlight() {
+    try (RespClient client = node.connect();
+        RespClient writer = node.connect()) {
+      node.shards.getFirst().hold();
+      writer.pipeline("SET {b}k 1");
+      await().until(() -> node.shards.getFirst().held() == 1);
+
+      client.pipeline("CLIENT PAUSE 100000 WRITE");
+      await().until(() -> node.context.clients().pause().untilMillis() > 0);
+      writer.pipeline("SET {b}k 2");
+      CompletableFuture<String> reply = CompletableFuture.supplyAsync(client::reply);
+      await().until(() -> node.nanos.addAndGet(1_000_000_000) > 0 && reply.isDone());
+      assertThat(reply.join()).startsWith("(error) UNCONFIRMED the pause has begun; node n7000 ");
+
+      node.shards.getFirst().releaseAll();
+      writer.expectNext("OK");
+      client.expect("CLIENT PAUSE 100000 WRITE", "OK").expect("GET {b}k", "\"1\"");
     }
   }
 

@@ -28,9 +28,6 @@ final class ParametersPage {
           Map.entry(
               "client-query-buffer-limit",
               "Limits one argument, and the buffered part of a pipeline."),
-          Map.entry(
-              "flotilla-replica-reads",
-              "With `linearizable`, a replica contacts its leader before it reads."),
           Map.entry("latency-tracking", "`no` only hides the percentiles in INFO."),
           Map.entry("tcp-keepalive", "Applies to new connections."),
           Map.entry(
@@ -59,7 +56,8 @@ final class ParametersPage {
 
     A change applies to all nodes and survives restarts. Except for `requirepass`, `flotilla config` can also show, set and reset them.
     [Scaling](../scaling.md#automatic-repair-and-balancing) and [Plain clients](../plain-clients.md#growing-past-one-shard) explain the
-    `flotilla-` parameters.
+    `flotilla-` parameters. Like [a change of users](../security.md#users), `protected-mode yes` and `flotilla-replica-reads linearizable`
+    return `-UNCONFIRMED` unless every node enforces them.
 
     %s
     ## Per node
@@ -75,7 +73,8 @@ final class ParametersPage {
     %s
     ## Accepted without effect
 
-    CONFIG SET stores these so that existing tools keep working. The node logs a warning the first time each one is changed.
+    CONFIG SET stores these so that existing tools keep working. Each either tunes a mechanism that Flotilla lacks, or asks for no more than
+    Flotilla always guarantees. The node logs a warning the first time each one is changed.
 
     %s\
     """

@@ -86,6 +86,7 @@ final class PlainAdministrationTest {
     a.expect("CLIENT PAUSE 600000 WRITE", "OK");
     c.expect("CLIENT PAUSE 0 WRITE", "OK");
     sendAndAwaitBlocked(b, "SET paused 1");
+    a.expect("CLIENT PAUSE 600000 WRITE", "OK");
     c.expect("GET paused", "nil").expect("CLIENT UNPAUSE", "OK");
     b.expectNext("OK");
 
@@ -112,6 +113,20 @@ final class PlainAdministrationTest {
       each.expectNext(Collections.nCopies(1 + pauses, "OK").toString());
       each.expectNext("OK");
     }
+  }
+
+  @Test
+  void replicaReadsSetAtOneClusterPortAreLinearizableEverywhere() {
+    connect("n1", "client").expect("CONFIG SET flotilla-replica-reads linearizable", "OK");
+    List<RespClient> readers =
+        nodes.names().stream().map(name -> connect(name, "client").expect("READONLY", "OK")).toList();
+    for (int i = 0; i < 50; i++) {
+      a.expect("SET fresh " + i, "OK");
+      for (RespClient reader : readers) {
+        reader.expect("GET fresh", "\"" + i + "\"");
+      }
+    }
+    a.expect("CONFIG SET flotilla-replica-reads stale", "OK");
   }
 
   @Test
@@ -234,12 +249,23 @@ final class PlainAdministrationTest {
   void nodeThatWasDownCatchesUp() throws InterruptedException {
     nodes.stop("n3");
     a.expect("CONFIG SET maxclients 777", "OK");
-    a.expect("CLIENT PAUSE 600000 WRITE", "OK");
+    String killed = connect("n2", "plain").call("CLIENT ID");
+    a.expect("CLIENT KILL ID " + killed, "1");
+    for (String restriction :
+        List.of(
+            "CLIENT KILL NAME nobody",
+            "CONFIG SET flotilla-replica-reads linearizable",
+            "CLIENT PAUSE 600000 WRITE")) {
+      assertThat(a.call(restriction))
+          .startsWith("(error) UNCONFIRMED")
+          .contains("node n3 has not confirmed");
+    }
     b.expect("MONITOR", "OK");
     nodes.start(List.of("n3"), nodes.names());
 
     RespClient late = connect("n3", "plain");
     await().untilAsserted(() -> expectParameter(late, "maxclients", "777"));
+    await().untilAsserted(() -> expectParameter(late, "flotilla-replica-reads", "linearizable"));
     sendAndAwaitBlocked(late, "SET late 1");
     a.expect("CLIENT UNPAUSE", "OK");
     late.expectNext("OK");

@@ -302,7 +302,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
         new SessionContext(
             new ClientRegistry(),
             new SlotLoad(),
-            NodeCommands.registry(table, this, parameters, queries, shared, all),
+            NodeCommands.registry(table, this, parameters, queries, shared, cluster, all),
             router,
             hints,
             local::get,

@@ -275,6 +275,9 @@ public final class FeatureLevel {
   /** From this level on, an entry can set the replicated clock back. */
   public static final int CLOCK_RESET = 7;
 
+  /** A node that supports this level reads flotilla-replica-reads from the cluster's settings. */
+  public static final int SHARED_REPLICA_READS = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

@@ -138,6 +138,13 @@ public final class ClusterSettings {
           .level(mode -> mode == LocalReads.OFF ? FeatureLevel.FIRST : FeatureLevel.LOCAL_READS)
           .describedAs(
               "Which nodes serve reads without a round trip: off, leader or replicas. Assumes that no node's clocks stop.");
+
+  /** Needs no level: shards do not use it, and older nodes ignore it. */
+  public static final ClusterSetting<String> REPLICA_READS =
+      add("flotilla-replica-reads", choice("stale", "linearizable"), mode -> mode, "stale")
+          .describedAs(
+              "Whether reads after READONLY are stale or linearizable, for which a replica first contacts its leader.");
+
   public static final ClusterSetting<Long> REBUILD_AFTER =
       number("flotilla-rebuild-after", new Numeric(Unit.SECONDS, 0, Integer.MAX_VALUE), 0)
           .inNewClusters("1800")
