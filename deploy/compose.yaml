@@ -1,8 +1,8 @@
 # Three nodes on one Docker engine, and an optional fourth for scaling out. See docs/deployment.md and docs/scaling.md.
+# Form the cluster once: docker compose exec n1 flotilla init n1:36379 n2:36379 n3:36379
 name: flotilla
 
 x-settings: &settings
-  FLOTILLA_SET_CLUSTER_MEMBERS: n1=n1:36379,n2=n2:36379,n3=n3:36379
   FLOTILLA_SET_ADMIN_TOKEN_FILE: /run/secrets/token
   FLOTILLA_SET_CLIENT_PASSWORD_FILE: /run/secrets/password
   # Enable these for clients that expect one standalone Redis, or Sentinel.
@@ -24,12 +24,7 @@ services:
   n1: { <<: *node, hostname: n1, volumes: ["n1:/var/lib/flotilla"] }
   n2: { <<: *node, hostname: n2, volumes: ["n2:/var/lib/flotilla"] }
   n3: { <<: *node, hostname: n3, volumes: ["n3:/var/lib/flotilla"] }
-  n4:
-    <<: *node
-    hostname: n4
-    volumes: ["n4:/var/lib/flotilla"]
-    profiles: [grown]
-    environment: { <<: *settings, FLOTILLA_SET_CLUSTER_MEMBERS: "" }
+  n4: { <<: *node, hostname: n4, volumes: ["n4:/var/lib/flotilla"], profiles: [grown] }
 
 volumes: { n1: {}, n2: {}, n3: {}, n4: {} }
 

@@ -21,7 +21,7 @@ cluster:
   # The remaining values apply once, when the cluster is formed.
   # Number of pods that form the cluster. Do not raise it afterward.
   initialMembers: 3
-  # Forms the cluster without `flotilla init`, and again if all initial members lose their volumes. Turn it off after the installation.
+  # Runs `flotilla init` in a Job at the installation. With a tool that only renders the chart, turn it off afterward: a Job is immutable.
   autoInit: false
   # 0 means one shard per initial member, or a single shard with plain.enabled.
   shards: 0

@@ -28,14 +28,6 @@ app.kubernetes.io/name: {{ include "flotilla.name" . }}
 {{ with .Values.serviceAccount }}{{ .name | default (empty .annotations | ternary "" (include "flotilla.name" $)) }}{{ end }}
 {{- end }}
 
-{{/* The value of cluster.members. Kubernetes expands $(DOMAIN), so the manifest works in any namespace. */}}
-{{- define "flotilla.members" -}}
-{{- range $ordinal := until (int .Values.cluster.initialMembers) }}
-  {{- $pod := printf "%s-%d" (include "flotilla.name" $) $ordinal }}
-  {{- if $ordinal }},{{ end }}{{ $pod }}={{ $pod }}.$(DOMAIN):36379
-{{- end }}
-{{- end }}
-
 {{/* The admin endpoints of the initial members, separated by spaces. */}}
 {{- define "flotilla.initialAdmins" -}}
 {{- $name := include "flotilla.name" . }}
@@ -87,9 +79,6 @@ flotilla config set maxmemory {{ . }}
 {{- end }}
 
 {{- define "flotilla.validateMembership" -}}
-{{- if and .Values.cluster.autoInit (gt (int .Values.replicaCount) (int .Values.cluster.initialMembers)) }}
-  {{- fail "set cluster.autoInit=false to scale up, because initial members that lose their volumes would form a second cluster" }}
-{{- end }}
 {{- if eq (get .Values.settings "raft.transport") "grpc" }}
   {{- fail "cluster.manageMembers requires the default raft.transport" }}
 {{- end }}
@@ -141,9 +130,6 @@ flotilla config set maxmemory {{ . }}
 {{- with .Values.recoverFrom }}
   {{- if not (regexMatch (printf "^%s-[0-9]+$" $name) .) }}
     {{- fail (printf "recoverFrom must name a pod, such as %s-0" $name) }}
-  {{- end }}
-  {{- if $.Values.cluster.autoInit }}
-    {{- fail "recoverFrom requires cluster.autoInit=false, because pods with empty volumes must not form a cluster" }}
   {{- end }}
 {{- end }}
 {{- range $key, $_ := .Values.settings }}

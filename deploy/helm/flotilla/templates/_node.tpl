@@ -9,10 +9,6 @@
 - { name: FLOTILLA_HOST, value: "$(POD).$(DOMAIN)" }
 {{- $heap := print "-XX:MaxRAMPercentage=" .Values.jvm.heapPercent }}
 - { name: FLOTILLA_NODE_OPTS, value: {{ prepend .Values.jvm.options $heap | join " " | quote }} }
-{{- if .Values.cluster.autoInit }}
-- name: FLOTILLA_SET_CLUSTER_MEMBERS
-  value: {{ include "flotilla.members" . }}
-{{- end }}
 {{- with int .Values.cluster.shards | default (ternary 1 0 .Values.plain.enabled) }}
 - { name: FLOTILLA_SET_CLUSTER_SHARDS, value: {{ quote . }} }
 {{- end }}

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.io.TempDir;
 final class CheckCommandTest {
   /** These depend on the host, or fail on every cluster that {@code flotilla up} starts. */
   private static final String ACCEPTED =
-      "zones,members,memory,disk,fsync,open-files,mappings,tls,token";
+      "zones,memory,disk,fsync,open-files,mappings,tls,token";
 
   @Test
   void remediesTakeEffectAndDeadNodeIsUnknown(@TempDir Path archive) throws IOException {
@@ -26,7 +26,7 @@ final class CheckCommandTest {
       assertThat(fresh.exitCode()).as(fresh.output()).isEqualTo(7);
       assertThat(fresh.output())
           .containsPattern("zones +failure +n1,n2,n3 +shard 0 loses its quorum with host")
-          .containsPattern("members +failure +n1,n2,n3")
+          .containsPattern("members +pass")
           .containsPattern("memory .* a heap of [1-9]")
           .containsPattern("open-files .* the limit is [1-9]\\d+; 10000 clients")
           .containsPattern("tls +failure +n1,n2,n3 +tls.clients is off, tls.nodes is off")

@@ -86,7 +86,7 @@ final class NodeRules {
     return node.getEnvironment().getHasInitialMembers()
         ? Finding.failure(
             "cluster.members is set, so nodes that lose their disks can form a second cluster",
-            "Remove cluster.members (Helm: cluster.autoInit=false)" + RESTART)
+            "Remove cluster.members. If it is an environment variable, also restart the node.")
         : Finding.pass("cluster.members is not set");
   }
 

@@ -73,7 +73,7 @@ public final class ChangeCommands {
         names = "--shards",
         paramLabel = "M",
         description =
-            "Number of shards. Default: the first node's cluster.shards, or one per node.")
+            "Number of shards. Default: the first node's cluster.shards, or else one per node, or one if the nodes have plain ports.")
     private int shards;
 
     @Option(

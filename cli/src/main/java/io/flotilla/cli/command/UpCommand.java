@@ -46,7 +46,7 @@ import picocli.CommandLine.Option;
  * Starts a cluster of separate node processes on this host and returns when it is ready.
  *
  * <p>The first run writes the plan and one configuration per node; the nodes then form the cluster
- * themselves. Later runs read the plan and start any stopped nodes. The command keeps no state of
+ * themselves, and the command removes their member lists. Later runs read the plan and start any stopped nodes. The command keeps no state of
  * its own, so it can be rerun after being killed partway.
  */
 @Command(
@@ -191,6 +191,7 @@ public final class UpCommand implements Callable<Integer> {
       }
       List<Running> running = startMissing(launcher, cluster, plan, fresh);
       List<Running> exited = new ArrayList<>(awaitServing(cluster, running, fresh));
+      cluster.removeMembers(plan.nodes());
       if (running.removeAll(exited.stream().filter(r -> wasRemoved(cluster, r.node)).toList())) {
         exited.retainAll(running);
         plan =
@@ -248,6 +249,8 @@ public final class UpCommand implements Callable<Integer> {
     requireFreePorts(missing, plan, fresh);
     if (fresh) {
       cluster.create(plan, settings);
+    } else if (found.isEmpty()) {
+      cluster.prepareStart(plan);
     }
     List<Running> running = new ArrayList<>();
     for (NodePlan node : plan.nodes()) {

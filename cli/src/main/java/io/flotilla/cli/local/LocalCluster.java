@@ -9,13 +9,18 @@ import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
 import java.nio.channels.FileLock;
 import java.nio.channels.OverlappingFileLockException;
+import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 import tools.jackson.databind.JsonNode;
@@ -119,6 +124,7 @@ public final class LocalCluster {
               "not-a-copy",
               "The cluster was created in " + directory + ". Copy it to another path first.");
         }
+        edit(plan.nodes(), plan::configurationWithMembers);
         return plan;
       }
       for (NodePlan node : plan.nodes()) {
@@ -204,6 +210,70 @@ public final class LocalCluster {
         node ->
             LocalClusterPlan.configurationWithPlainPorts(
                 Files.readString(configurationOf(node)), node));
+  }
+
+  /**
+   * Prepares the start of an existing cluster. Its nodes may form a cluster only if none of them has
+   * any data. An interrupted formation is left as it is.
+   */
+  public void prepareStart(LocalClusterPlan plan) {
+    try {
+      boolean hasData = false;
+      boolean wasFormed = false;
+      for (NodePlan node : plan.nodes()) {
+        hasData |= hasFiles(dataOf(node));
+        wasFormed |= lacksMembers(configurationOf(node));
+      }
+      if (wasFormed && hasData) {
+        removeMembers(plan.nodes());
+      } else if (wasFormed) {
+        edit(plan.nodes(), plan::configurationWithMembers);
+      }
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
+  }
+
+  /** Keeps these nodes from forming a second cluster if they lose their data. */
+  public void removeMembers(List<NodePlan> nodes) {
+    edit(nodes, LocalClusterPlan::configurationWithoutMembers);
+  }
+
+  private static boolean lacksMembers(Path file) throws IOException {
+    String yaml = read(file);
+    return !yaml.isEmpty() && !Pattern.compile("(?m)^[^#\\n]*\\bmembers:").matcher(yaml).find();
+  }
+
+  /** Returns an empty text for a file that is missing or not UTF-8, which is left to its node. */
+  private static String read(Path file) throws IOException {
+    try {
+      return Files.readString(file);
+    } catch (CharacterCodingException | NoSuchFileException e) {
+      return "";
+    }
+  }
+
+  private static boolean hasFiles(Path data) throws IOException {
+    if (!Files.isDirectory(data)) {
+      return false;
+    }
+    try (Stream<Path> files = Files.list(data)) {
+      return files.findAny().isPresent();
+    }
+  }
+
+  private void edit(List<NodePlan> nodes, UnaryOperator<String> change) {
+    try {
+      for (NodePlan node : nodes) {
+        String before = read(configurationOf(node));
+        String after = change.apply(before);
+        if (!before.isEmpty() && !after.equals(before)) {
+          write(configurationOf(node), after);
+        }
+      }
+    } catch (IOException e) {
+      throw cannotWrite(e);
+    }
   }
 
   private interface Configurations {

@@ -179,8 +179,7 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
 
   /** Returns a copied node's configuration, which keeps the original's additional sections. */
   String configurationOfCopy(String original, NodePlan node, Path data) {
-    LocalClusterPlan valid = new LocalClusterPlan(nodes, shards, Math.min(replicas, nodes.size()));
-    return valid.configurationOf(node, data, List.of()) + additionalSections(original);
+    return configurationOf(node, data, List.of()) + additionalSections(original);
   }
 
   private static String additionalSections(String other) {
@@ -210,14 +209,7 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
     yaml.append("node:\n");
     yaml.append("  name: ").append(quoted(node.name())).append('\n');
     yaml.append("  directory: ").append(quoted(data.toString())).append('\n');
-    yaml.append("cluster:\n  members:\n");
-    for (NodePlan member : nodes) {
-      yaml.append("    - ")
-          .append(quoted(member.name() + "=" + member.adminEndpoint()))
-          .append('\n');
-    }
-    yaml.append("  shards: ").append(shards).append('\n');
-    yaml.append("  replicas: ").append(replicas).append('\n');
+    yaml.append(clusterSection());
     yaml.append("listen:\n");
     node.ports()
         .forEach((listener, port) ->
@@ -244,6 +236,32 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
           }
         });
     return yaml.toString();
+  }
+
+  private String clusterSection() {
+    StringBuilder yaml = new StringBuilder("cluster:\n  members:\n");
+    for (NodePlan member : nodes) {
+      yaml.append("    - ")
+          .append(quoted(member.name() + "=" + member.adminEndpoint()))
+          .append('\n');
+    }
+    yaml.append("  shards: ").append(shards).append('\n');
+    yaml.append("  replicas: ").append(Math.min(replicas, nodes.size())).append('\n');
+    return yaml.toString();
+  }
+
+  /** Returns the configuration with all nodes as the initial members. */
+  String configurationWithMembers(String yaml) {
+    return without("cluster", yaml.replaceAll("\\uFEFF|\\r", "")).stripTrailing()
+        + "\n"
+        + clusterSection();
+  }
+
+  /** Returns the configuration without {@code cluster.members}. */
+  static String configurationWithoutMembers(String yaml) {
+    return yaml.replaceAll(
+        "(?m)^(cluster\\.|[ \\t]+)members:(\\s*\\[[^\\]]*\\])?.*\\R?(([ \\t]*(#.*)?\\R)*[ \\t]*- .*\\R?)*",
+        "");
   }
 
   private static void validateSetting(String setting) {

@@ -27,6 +27,51 @@ final class LocalClusterTest {
   }
 
   @Test
+  void membersAreListedOnlyUntilFormationOrIfAllDataIsGone() throws IOException {
+    LocalClusterPlan founder = LocalClusterPlan.of(1, 0, 0, 7000);
+    LocalCluster cluster = LocalCluster.at(directory);
+    cluster.create(founder, List.of("log.level=verbose"));
+    Path n1 = cluster.configurationOf(founder.nodes().getFirst());
+    Path data = Files.createDirectories(cluster.dataOf(founder.nodes().getFirst()).resolve("any"));
+    cluster.prepareStart(founder);
+    assertThat(n1).as("an interrupted formation").content().contains("members:");
+
+    LocalClusterPlan grown = founder.grownTo(2, node -> false);
+    NodePlan added = grown.nodes().getLast();
+    cluster.change(grown, List.of(added));
+    cluster.prepareStart(grown);
+    assertThat(n1).content().doesNotContain("members", "n1=").contains("shards: 1", "verbose");
+
+    Files.delete(data);
+    cluster.prepareStart(grown);
+    for (Path file : List.of(n1, cluster.configurationOf(added))) {
+      assertThat(file).content().containsOnlyOnce("cluster:").contains("n1=", "n2=", "verbose");
+    }
+  }
+
+  @Test
+  void membersAreRemovedFromEditedFiles() {
+    for (String members :
+        List.of(
+            "cluster.members: n1=a:1, n2=b:1\n",
+            "cluster.members: [n1=a:1,\n  n2=b:1] # both\n",
+            "  members:\r\n  - n1=a:1\r\n\r\n  # spare\r\n  - n2=b:1\r\n")) {
+      assertThat(LocalClusterPlan.configurationWithoutMembers("a:\n" + members + "# b\nb: 1\n"))
+          .isEqualTo("a:\n# b\nb: 1\n");
+    }
+  }
+
+  @Test
+  void detachingInPlaceListsTheMembersAgain() {
+    LocalClusterPlan plan = LocalClusterPlan.of(2, 0, 0, 7000);
+    LocalCluster cluster = LocalCluster.at(directory);
+    cluster.create(plan, List.of());
+    cluster.removeMembers(plan.nodes());
+    cluster.configureCopy(null);
+    assertThat(cluster.configurationOf(plan.nodes().getLast())).content().contains("n1=", "n2=");
+  }
+
+  @Test
   void rejectsMovedDirectory() throws IOException {
     LocalCluster.at(directory.resolve("old")).create(LocalClusterPlan.of(1, 0, 0, 7000), List.of());
     Files.move(directory.resolve("old"), directory.resolve("new"));

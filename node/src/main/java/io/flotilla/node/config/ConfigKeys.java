@@ -56,8 +56,8 @@ public final class ConfigKeys {
               "cluster.members",
               "name=host:port",
               "Names and admin endpoints of the initial members, including this node. Used to form the cluster, and as a fallback when no other"
-                  + " node is reachable at its last known address. Leave empty on a node that joins"
-                  + " an existing cluster.",
+                  + " node is reachable at its last known address. Prefer `flotilla init`. Remove the"
+                  + " setting after use, because initial members that all lose their data would form a second cluster.",
               "The list must be complete, because formation requires every member to confirm"
                   + " that it belongs to no cluster. After formation, the metadata group alone"
                   + " determines membership.",
@@ -70,7 +70,7 @@ public final class ConfigKeys {
               0,
               0,
               1000,
-              "Number of shards created when the cluster is formed. 0 means one shard per member.",
+              "Number of shards created when the cluster is formed. 0 means one shard per member, but `flotilla init` then creates one shard if the nodes have plain ports.",
               "Every node then leads one."));
 
   public static final ConfigKey<Integer> CLUSTER_REPLICAS =

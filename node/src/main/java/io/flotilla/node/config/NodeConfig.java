@@ -47,12 +47,25 @@ public final class NodeConfig {
   /** Represents a missing value or YAML null; treated as if the key were absent. */
   private static final Object NULL_VALUE = new Object();
 
+  /** Where {@link #read} found the settings. */
+  private record Origin(Path file, Map<String, String> environment) {}
+
   private final String source;
+  private final @Nullable Origin origin;
   private final Set<ConfigKey<?>> explicitKeys;
   private final Map<ConfigKey<?>, Object> values;
 
   private NodeConfig(
       String source, Map<ConfigKey<?>, Object> values, Set<ConfigKey<?>> explicitKeys) {
+    this(source, null, values, explicitKeys);
+  }
+
+  private NodeConfig(
+      String source,
+      @Nullable Origin origin,
+      Map<ConfigKey<?>, Object> values,
+      Set<ConfigKey<?>> explicitKeys) {
+    this.origin = origin;
     this.explicitKeys = explicitKeys;
     this.source = source;
     this.values = values;
@@ -87,7 +100,9 @@ public final class NodeConfig {
     }
     try {
       String source = file + (hasSettings(environment) ? " with the environment" : "");
-      return parse(source, TextFile.read(file), environment, misplaced);
+      NodeConfig parsed = parse(source, TextFile.read(file), environment, misplaced);
+      return new NodeConfig(
+          source, new Origin(file, environment), parsed.values, parsed.explicitKeys);
     } catch (NoSuchFileException e) {
       throw new ConfigException(file.toString(), List.of("file not found"));
     } catch (CharacterCodingException e) {
@@ -95,6 +110,11 @@ public final class NodeConfig {
     } catch (IOException e) {
       throw new ConfigException(file.toString(), List.of("cannot be read: " + e));
     }
+  }
+
+  /** Returns the settings that a restart would read now. Blocks. */
+  public NodeConfig reread() throws ConfigException {
+    return origin == null ? this : read(origin.file(), origin.environment());
   }
 
   /** Whether the environment contains any settings. */

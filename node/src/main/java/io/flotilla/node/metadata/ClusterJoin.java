@@ -639,9 +639,11 @@ public final class ClusterJoin implements AutoCloseable {
         throw new MetadataRpc.RejectedException(obstacle);
       }
       int chosen = replicas == 0 ? config.replicas() : replicas;
-      join(
-          BootstrapPlan.withTargetReplicas(
-              newCluster(nodes, shards == 0 ? config.shards() : shards, chosen), chosen));
+      int shardCount = shards == 0 ? config.shards() : shards;
+      if (shardCount == 0 && nodes.stream().anyMatch(Node::hasPlain)) {
+        shardCount = 1; // Plain clients' requests would otherwise span shards, which is slower.
+      }
+      join(BootstrapPlan.withTargetReplicas(newCluster(nodes, shardCount, chosen), chosen));
       membership = directory.membership();
     }
     if (membership == null || !membership.hasPlan()) {

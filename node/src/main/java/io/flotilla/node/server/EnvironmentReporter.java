@@ -31,7 +31,8 @@ record EnvironmentReporter(
     DiskProbe probe,
     NodeTls tls,
     ClusterSecret secret,
-    ClientServer clients) {
+    ClientServer clients,
+    InitialMembersCheck members) {
   private static final Path MAX_MAP_COUNT = Path.of("/proc/sys/vm/max_map_count");
 
   NodeEnvironment report(List<LocalIndex> indexes) {
@@ -55,7 +56,7 @@ record EnvironmentReporter(
                 && !config.of(ConfigKeys.LISTEN_SENTINEL).isEmpty()
                 && config.of(ConfigKeys.SENTINEL_PASSWORD_FILE).isEmpty())
         .setTokenRequired(secret.isRequired())
-        .setHasInitialMembers(!config.of(ConfigKeys.CLUSTER_MEMBERS).isEmpty())
+        .setHasInitialMembers(members.areListed())
         .build();
   }
 

@@ -10,6 +10,7 @@ import io.flotilla.proto.identity.FormationPlan;
 import io.flotilla.proto.identity.Membership;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.PutSetting;
 import io.flotilla.proto.nodes.AdoptRequest;
 import io.flotilla.proto.nodes.GreetRequest;
@@ -73,6 +74,8 @@ final class ClusterJoinTest {
         .toList();
   }
 
+  private Node extraPorts = Node.getDefaultInstance();
+
   private Started start(int n, String directoryName, ClusterJoin.BootstrapConfig config)
       throws IOException {
     DataDirectory directory = DataDirectory.open(root.resolve(directoryName), "n" + n);
@@ -82,6 +85,7 @@ final class ClusterJoinTest {
             directory,
             FakeNodes.node(directory.nodeId().hex(), "n" + n, ADMIN + n).toBuilder()
                 .setFeatureLevel(featureLevel)
+                .mergeFrom(extraPorts)
                 .build(),
             config,
             nodes,
@@ -378,6 +382,20 @@ final class ClusterJoinTest {
     n1.clusterJoin().pollMembers();
     assertThat(n1.membership()).isNull();
     assertThat(n1.clusterJoin().state()).contains("copied");
+  }
+
+  @ParameterizedTest
+  @CsvSource({"false, 0, 0, 2", "true, 0, 0, 1", "true, 3, 0, 3", "true, 0, 4, 4"})
+  void initCreatesOneShardForPlainPortsUnlessACountIsGiven(
+      boolean plain, int requested, int configured, int shards) throws Exception {
+    if (plain) {
+      extraPorts = Node.newBuilder().setPlain(FakeNodes.node("", "", 6380).getAdmin()).build();
+    }
+    ClusterJoin.BootstrapConfig config = new ClusterJoin.BootstrapConfig(List.of(), configured, 0);
+    start(2, "n2", config);
+    FormationPlan plan =
+        start(1, "n1", config).clusterJoin().init(List.of(admin(1), admin(2)), requested, 0);
+    assertThat(plan.getCluster().getShardsCount()).isEqualTo(shards);
   }
 
   @Test
