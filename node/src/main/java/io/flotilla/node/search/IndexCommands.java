@@ -50,7 +50,7 @@ final class IndexCommands {
                       .summary("Creates a search index on every shard.")
                       .flags(WRITE, DENYOOM)
                       .arity(-2),
-                  spec("FT.ALTER index SCHEMA ADD field type [option ...] [field type [option ...] ...]")
+                  spec("FT.ALTER index [SKIPINITIALSCAN] SCHEMA ADD field type [option ...] [field type [option ...] ...]")
                       .level(FeatureLevel.MANY_INDEXES)
                       .summary("Adds fields to an index, and rebuilds it.")
                       .flags(WRITE, DENYOOM)
@@ -186,16 +186,15 @@ final class IndexCommands {
   /** Replaces the definition. The aliases remain, and the replicas build the index again. */
   private Reply alter(Call call) {
     byte[][] argv = call.request().arguments();
-    if (Ascii.equalsIgnoreCase(argv[2], "SKIPINITIALSCAN")) {
-      throw SearchErrors.unsupported("SKIPINITIALSCAN");
-    }
-    if (!Ascii.equalsIgnoreCase(argv[2], "SCHEMA") || !Ascii.equalsIgnoreCase(argv[3], "ADD")) {
+    // An index always reflects all keys, so this option cannot leave the existing ones out.
+    int at = Ascii.equalsIgnoreCase(argv[2], "SKIPINITIALSCAN") ? 3 : 2;
+    if (!Ascii.equalsIgnoreCase(argv[at], "SCHEMA") || !Ascii.equalsIgnoreCase(argv[at + 1], "ADD")) {
       throw new CommandException("Unknown argument: expected SCHEMA ADD");
     }
     change(set -> {
       IndexDefinition old = call.require(set).definition();
       ByteString name = ByteString.copyFrom(Ascii.bytes(old.name()));
-      set.define(define(call, name, old.argumentsWith(call.argumentsFrom(4))));
+      set.define(define(call, name, old.argumentsWith(call.argumentsFrom(at + 2))));
     });
     return Reply.OK;
   }

@@ -73,6 +73,7 @@ final class IndexCommandsTest {
     long id = stored().getFirst().getId();
     client.expect("FT.ALIASADD x a", "OK").expect("FT.ALTER x SCHEMA ADD g TEXT n NUMERIC", "OK");
     assertError("FT.ALTER a SCHEMA ADD g TAG", "Duplicate field in schema - g");
+    assertError("FT.ALTER a SKIPINITIALSCAN SCHEMA ADD g TAG", "Duplicate field in schema - g");
     assertError("FT.ALTER a SCHEMA ADD SORTABLE", "Expected a field after ADD");
     assertError("FT.ALTER a SCHEMA ADD SORTABLE h TAG", "Expected a field after ADD");
     assertError("FT.ALTER a SCHEMA DROP g", "Unknown argument: expected SCHEMA ADD");
@@ -234,7 +235,7 @@ final class IndexCommandsTest {
   void dropThatBeganBeforeAlterFails() {
     create("a");
     SearchIndex before = stored().getFirst();
-    client.expect("FT.ALTER a SCHEMA ADD g TEXT", "OK");
+    client.expect("FT.ALTER a SKIPINITIALSCAN SCHEMA ADD g TEXT", "OK");
     ClusterIndexes indexes = new ClusterIndexes(node.cluster, 0);
 
     assertThatThrownBy(() -> indexes.change(set -> set.removeUnchanged(IndexSet.parse(before))))

@@ -90,6 +90,9 @@ public record Highlighter(
     if (cuts == null) {
       return Ascii.bytes(mark(text, 0, text.length(), tokens, marks, budget));
     }
+    if (tokens.stream().noneMatch(Token::matches)) {
+      return Ascii.bytes(head(text, tokens, cuts).replaceAll("\\s+", " "));
+    }
     StringBuilder result = new StringBuilder();
     for (Fragment fragment : fragments(tokens, cuts)) {
       List<Token> part = tokens.subList(fragment.from, fragment.to);
@@ -129,7 +132,13 @@ public record Highlighter(
     return tokens;
   }
 
-  /** The fragments with the most matches in the order of the text, or else the text's start. */
+  /** The summary of a text without a match: as many words as all fragments would have. */
+  private static String head(String text, List<Token> tokens, Summary summary) {
+    double words = (double) Math.max(1, summary.contextWords) * summary.fragments;
+    return tokens.size() <= words ? text : text.substring(0, tokens.get((int) words - 1).end);
+  }
+
+  /** The fragments with the most matches, in the order of the text. */
   private static List<Fragment> fragments(List<Token> tokens, Summary summary) {
     List<Fragment> all = new ArrayList<>();
     for (int at = 0, previousEnd = 0; at < tokens.size(); at++) {
@@ -144,9 +153,6 @@ public record Highlighter(
         all.add(new Fragment(from, to, matches));
         previousEnd = to;
       }
-    }
-    if (all.isEmpty() && !tokens.isEmpty()) {
-      return List.of(new Fragment(0, Math.clamp(summary.contextWords, 1, tokens.size()), 0));
     }
     return all.stream()
         .sorted(Comparator.comparingInt(Fragment::matches).reversed())

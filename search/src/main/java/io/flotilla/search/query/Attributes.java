@@ -9,6 +9,7 @@ import io.flotilla.search.common.TextCursor;
 import io.flotilla.search.match.Clause;
 import io.flotilla.search.match.Proximity;
 import java.util.Locale;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** The attributes of a clause, as in {@code =>{$weight: 2}}, and the options of KNN. */
@@ -53,6 +54,13 @@ final class Attributes {
     };
   }
 
+  private static void requirePositive(String attribute, String value, double max) {
+    double number = ArgumentCursor.parseDouble(attribute, value);
+    if (number == 0 || number > max) {
+      throw SearchErrors.badArgument(attribute, SearchErrors.quoted(value) + " is out of range");
+    }
+  }
+
   void set(String name, String value) {
     String attribute = name.toUpperCase(Locale.ROOT);
     switch (attribute) {
@@ -60,8 +68,15 @@ final class Attributes {
       case "AS", "YIELD_DISTANCE_AS" -> distanceName = value;
       case "EF_RUNTIME" ->
           efRuntime = SearchLimit.CANDIDATES.check(ArgumentCursor.parseLong(attribute, value, 1));
-      // These tune Redis's algorithms.
-      case "EPSILON", "HYBRID_POLICY", "BATCH_SIZE", "SHARD_K_RATIO" -> {}
+      // The next four tune Redis's algorithms, and are only validated.
+      case "EPSILON" -> requirePositive(attribute, value, Double.MAX_VALUE);
+      case "SHARD_K_RATIO" -> requirePositive(attribute, value, 1);
+      case "BATCH_SIZE" -> ArgumentCursor.parseLong(attribute, value, 1);
+      case "HYBRID_POLICY" -> {
+        if (!Set.of("ADHOC_BF", "BATCHES").contains(value.toUpperCase(Locale.ROOT))) {
+          throw SearchErrors.badArgument(attribute, "expected ADHOC_BF or BATCHES");
+        }
+      }
       case "SLOP" -> slop = ArgumentCursor.parseLong(attribute, value, -1);
       case "INORDER" -> inOrder = parseBoolean(attribute, value);
       case "PHONETIC" -> throw SearchErrors.unsupported(attribute);

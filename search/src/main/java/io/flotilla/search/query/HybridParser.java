@@ -12,8 +12,13 @@ import io.flotilla.search.match.VectorTarget;
 import io.flotilla.search.schema.FieldDefinition;
 import io.flotilla.search.schema.Property;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /** Parses the SEARCH, VSIM and COMBINE clauses of FT.HYBRID. */
@@ -72,8 +77,12 @@ public final class HybridParser {
       } else if (filter == null && in.accept("FILTER")) {
         String countOrQuery = in.next();
         filter = countOrQuery.matches("[135]") ? in.next() : countOrQuery;
-      } else if (in.accept("POLICY") || in.accept("BATCH_SIZE")) {
-        in.next(); // These tune Redis's algorithms.
+      } else if (in.accept("POLICY")) {
+        if (!Set.of("ADHOC", "BATCHES").contains(in.next().toUpperCase(Locale.ROOT))) {
+          throw SearchErrors.badArgument("POLICY", "expected ADHOC or BATCHES");
+        }
+      } else if (in.accept("BATCH_SIZE")) {
+        attributes.set("BATCH_SIZE", in.next());
       } else {
         return;
       }
@@ -99,8 +108,14 @@ public final class HybridParser {
     if (!isLinear && !command.accept("RRF")) {
       throw command.invalid("expected RRF or LINEAR");
     }
+    Set<String> given = new TreeSet<>();
     for (ArgumentCursor in = command.nextCounted(); in.hasNext(); ) {
-      switch (in.nextOption()) {
+      String option = in.nextOption();
+      if (isLinear ? option.equals("CONSTANT") : option.equals("ALPHA") || option.equals("BETA")) {
+        throw in.unknown();
+      }
+      given.add(option);
+      switch (option) {
         case "WINDOW" -> window = SearchLimit.NEIGHBORS.check(in.nextLong(1));
         case "CONSTANT" -> rankConstant = in.nextDouble();
         case "ALPHA" -> textWeight = in.nextDouble();
@@ -108,6 +123,10 @@ public final class HybridParser {
         case YIELD -> combinedScoreName = in.next();
         default -> throw in.unknown();
       }
+    }
+    if (given.contains("ALPHA") != given.contains("BETA")) {
+      throw new CommandException(
+          new Reply.Error("Missing value for " + (given.contains("ALPHA") ? "BETA" : "ALPHA")));
     }
     if (command.accept(YIELD)) {
       combinedScoreName = command.next();
@@ -129,7 +148,7 @@ public final class HybridParser {
     int limit = isRange ? window : Math.min(neighbors, window);
     return new HybridQuery(
         Selection.of(matches),
-        options.scoring(matches, /* scoresOnlyText= */ true),
+        options.scoring(matches, /* scoresOnlyText= */ !matches.equals(Clause.ALL)),
         isRange
             ? Selection.of(Clause.and(List.of(candidates, FieldClauses.near(target))))
             : new Selection(candidates, VectorParser.nearest(target, limit, attributes), Map.of()),

@@ -10,6 +10,7 @@ import io.flotilla.search.query.HybridParser;
 import io.flotilla.search.query.HybridQuery;
 import io.flotilla.search.query.QueryOptions;
 import io.flotilla.search.schema.IndexDefinition;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 
@@ -26,11 +27,14 @@ record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion plan, lo
       IndexDefinition definition, ArgumentCursor in, QueryOptions options, Budget budget) {
     HybridParser searches = new HybridParser(in, options);
     PipelineParser steps = new PipelineParser(definition, options::parameter, budget);
+    boolean sorts = false;
+    boolean noSort = false;
     while (in.hasNext()) {
       String option = in.nextOption();
+      sorts |= option.equals("SORTBY");
       switch (option) {
         case "COMBINE" -> searches.parseCombination(in);
-        case "NOSORT" -> {}
+        case "NOSORT" -> noSort = true;
         case "WITHCURSOR" -> throw SearchErrors.unsupported("WITHCURSOR in FT.HYBRID");
         default -> {
           if (!steps.parse(option, in)) {
@@ -38,6 +42,9 @@ record HybridSearch(IndexDefinition definition, Scoring scoring, Fusion plan, lo
           }
         }
       }
+    }
+    if (sorts && noSort) {
+      throw new CommandException(new Reply.Error("NOSORT is not allowed with SORTBY"));
     }
     HybridQuery query = searches.build();
     return new HybridSearch(

@@ -32,7 +32,7 @@ final class Projection {
   /** With a highlighter, the TEXT fields by their hash fields or JSON paths. */
   private final Map<String, FieldDefinition> textFields = new HashMap<>();
 
-  /** Without RETURN, it selects the distances, the SORTBY field and the whole value. */
+  /** Without RETURN, it selects the distances, the fields that options name, and the whole value. */
   Projection(
       IndexDefinition definition,
       Selection selection,
@@ -51,6 +51,11 @@ final class Projection {
       distances.putAll(selection.distances());
       if (sortBy != null && !distances.containsKey(sortBy)) {
         properties.put(sortBy, definition.property(sortBy, budget));
+      }
+      if (highlighter != null) {
+        highlighter.namedFields().stream()
+            .filter(name -> !distances.containsKey(name))
+            .forEach(name -> properties.put(name, definition.property(name, budget)));
       }
       return;
     }

@@ -65,9 +65,6 @@ record SearchOptions(
         tags == null && summary == null
             ? null
             : options.highlighter(selection.clause(), tags, summary);
-    if (returned == null && highlighter != null && !highlighter.namedFields().isEmpty()) {
-      returned = ArgumentCursor.of("FIELDS", highlighter.namedFields());
-    }
     Projection projection =
         noContent || (returned != null && !returned.hasNext())
             ? null
