@@ -185,6 +185,20 @@ final class RedisReplicaTest extends FollowFixture {
     }
   }
 
+  @Test
+  void clientThatAsksOnlyForTheFileIsClosedAfterIt() throws IOException {
+    inFlotilla("SET k in-the-file");
+    try (Socket socket = new Socket(InetAddress.getLoopbackAddress(), plainPort(0))) {
+      socket.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
+      socket
+          .getOutputStream()
+          .write("REPLCONF rdb-only 1 capa eof\r\nPSYNC ? -1\r\n".getBytes(ISO_8859_1));
+
+      assertThat(new String(socket.getInputStream().readAllBytes(), ISO_8859_1))
+          .matches("(?s)\\+OK\r\n\\+FULLRESYNC .*\\$EOF:(\\w{40})\r\nREDIS.*in-the-file.*\\1");
+    }
+  }
+
   /** This client also cannot read a file of unknown length. */
   @Test
   void clientThatStopsReadingIsClosedAtTheLimit() throws IOException {

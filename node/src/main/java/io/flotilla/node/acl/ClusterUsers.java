@@ -187,6 +187,10 @@ public final class ClusterUsers {
   }
 
   private void parseLine(List<String> tokens, Map<String, AclUser> users) {
+    if (tokens.getFirst().equalsIgnoreCase("role")) {
+      throw new CommandException(
+          "ERR Valkey's roles are not supported: give the role's rules to each of its users");
+    }
     if (tokens.size() < 2 || !tokens.getFirst().equalsIgnoreCase("user")) {
       throw new CommandException("ERR expected 'user' followed by a username");
     }

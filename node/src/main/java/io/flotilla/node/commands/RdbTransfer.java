@@ -112,6 +112,11 @@ final class RdbTransfer {
     send(bytes);
   }
 
+  /** Closes the connection when the client has read everything. */
+  void close() {
+    onLoop(connection::closeAfterReplies);
+  }
+
   /** Closes the connection, after an error if the client can still read one. */
   void fail(Exception cause) {
     onLoop(

@@ -37,6 +37,7 @@ final class ReplicaFeed implements SessionFeature {
    * @param offset the bytes of that stream that the client has
    * @param acceptsMarker whether it can read a file of unknown length
    * @param acceptsNewId whether it expects the replication ID after CONTINUE
+   * @param fileOnly whether the connection ends after the file
    */
   record Handshake(
       String address,
@@ -45,6 +46,7 @@ final class ReplicaFeed implements SessionFeature {
       boolean acceptsMarker,
       boolean acceptsNewId,
       boolean isValkey,
+      boolean fileOnly,
       Content content) {
 
     boolean isPsync() {
@@ -82,8 +84,13 @@ final class ReplicaFeed implements SessionFeature {
 
   private void run(RedisReplicas replicas) {
     try {
-      ReplicaLink started = resume(replicas);
-      stream(started == null ? synchronize(replicas) : started);
+      if (handshake.fileOnly) {
+        ReplicaLink unused = synchronize(replicas); // It ends with the session.
+        transfer.close();
+      } else {
+        ReplicaLink started = resume(replicas);
+        stream(started == null ? synchronize(replicas) : started);
+      }
     } catch (IOException | InterruptedException | RuntimeException e) {
       log.info(
           "closed the link of a Redis replica: replica={} cause={}",
@@ -119,7 +126,7 @@ final class ReplicaFeed implements SessionFeature {
     }
     ReplicaLink opened =
         replicas
-            .open(handshake.address, handshake.isPsync(), session::kill)
+            .open(handshake.address, handshake.isPsync() && !handshake.fileOnly, session::kill)
             .orElseThrow(() ->
                 new IOException(
                     "this node already serves %s Redis replicas; use another node"

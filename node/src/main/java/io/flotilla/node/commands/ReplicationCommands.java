@@ -226,6 +226,7 @@ final class ReplicationCommands {
                 options.acceptsMarker,
                 options.acceptsNewId,
                 options.isValkey,
+                options.fileOnly,
                 options.content);
         session
             .feature(ReplicaFeed.class, unused -> new ReplicaFeed(session, handshake, transfers))

@@ -215,6 +215,12 @@ final class AclEnforcerTest {
   }
 
   @Test
+  void roleInAclFileIsExplained() {
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load("user ada on\nrole reader ~* +@read"))
+        .hasMessageContaining("line 2: Valkey's roles are not supported");
+  }
+
+  @Test
   void invalidAclFileImportsNothing() {
     String file = "# ours\r\nuser ada on >secret ~a:* +@all -replicaof (+get ~b)\r\n\r\n";
     assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user bob onn"))

@@ -105,6 +105,19 @@ final class ConfigParametersTest {
   }
 
   @Test
+  void lrmPoliciesNeedTheirFeatureLevel() {
+    assertThat(client.call("CONFIG SET maxmemory-policy x"))
+        .as("as in Redis 8.8")
+        .endsWith(
+            "one of the following: volatile-lru, volatile-lfu, volatile-random, volatile-ttl, volatile-lrm,"
+                + " allkeys-lru, allkeys-lfu, allkeys-random, allkeys-lrm, noeviction");
+    client.expect("CONFIG SET maxmemory-policy volatile-lrm", "OK");
+    node.featureLevel = FeatureLevel.LRM_POLICIES - 1;
+    node.publish(1);
+    assertThat(client.call("CONFIG SET maxmemory-policy allkeys-lrm")).contains("upgrade finalize");
+  }
+
+  @Test
   void rewriteSucceedsOnlyIfRestartLosesNothing() {
     client
         .expect("CONFIG SET requirepass secret maxmemory 1gb hz 20", "OK")

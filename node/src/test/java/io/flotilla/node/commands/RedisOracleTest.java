@@ -220,7 +220,7 @@ class RedisOracleTest {
         "CONFIG SET maxmemory abc",
         "CONFIG SET timeout x",
         "CONFIG SET timeout -1",
-        "CONFIG SET maxmemory-policy x",
+        "CONFIG SET sanitize-dump-payload x",
         "CONFIG SET timeout 1 timeout 2",
         "CONFIG SET timeout 1 foo",
         "CONFIG SET timeout 10",

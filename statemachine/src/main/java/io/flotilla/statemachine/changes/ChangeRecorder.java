@@ -130,6 +130,7 @@ public final class ChangeRecorder implements WriteListener {
     switch (Propagation.of(command)) {
       case STATE -> recordStates();
       case COMMAND -> pending.addCommand(database, argv);
+      case FLOAT_COMMAND -> pending.addCommand(database, FloatArguments.inDecimal(command, argv));
       case JSON_COMMAND -> recordCommand(database, argv, RedisModule.JSON.redisName());
       case BLOOM_COMMAND -> recordCommand(database, argv, RedisModule.BLOOM.redisName());
       case REDIS_8_STREAM_COMMAND -> recordCommand(database, argv, Requirement.REDIS_8_STREAMS);

@@ -12,6 +12,9 @@ enum Propagation {
   /** The command itself, which depends only on its arguments and keys, and which Redis 7.2 has. */
   COMMAND,
 
+  /** The same with its floats in decimal form, because Valkey rejects hexadecimal ones. */
+  FLOAT_COMMAND,
+
   /** The same for a command of the JSON module. */
   JSON_COMMAND,
 
@@ -52,7 +55,8 @@ enum Propagation {
       case "lpush", "rpush", "lpushx", "rpushx", "lpop", "rpop" -> COMMAND;
       case "linsert", "lrem", "lset", "ltrim", "lmove", "rpoplpush" -> COMMAND;
       case "sadd", "srem", "smove", "sinterstore", "sunionstore", "sdiffstore" -> COMMAND;
-      case "zadd", "zincrby", "zrem", "zpopmin", "zpopmax", "geoadd" -> COMMAND;
+      case "zrem", "zpopmin", "zpopmax" -> COMMAND;
+      case "zadd", "zincrby", "geoadd" -> FLOAT_COMMAND;
       case "xack", "xdel", "xsetid" -> COMMAND;
       case "xgroup|destroy", "xgroup|createconsumer", "xgroup|delconsumer" -> COMMAND;
       case "xnack", "xcfgset" -> REDIS_8_STREAM_COMMAND;

@@ -278,6 +278,12 @@ public final class FeatureLevel {
   /** A node that supports this level reads flotilla-replica-reads from the cluster's settings. */
   public static final int SHARED_REPLICA_READS = 7;
 
+  /** From this level on, maxmemory-policy accepts the LRM policies. */
+  public static final int LRM_POLICIES = 7;
+
+  /** From this level on, a NaN in a script can be positive. */
+  public static final int SIGNED_NANS = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

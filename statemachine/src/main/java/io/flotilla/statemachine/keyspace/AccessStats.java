@@ -41,6 +41,7 @@ public final class AccessStats {
 
   private MemorySettings settings = MemorySettings.DEFAULTS;
   private boolean byFrequency;
+  private boolean byModification;
   private boolean counting = true;
   private long nowMillis;
   private int second;
@@ -64,6 +65,7 @@ public final class AccessStats {
   public void settings(MemorySettings newSettings) {
     settings = newSettings;
     byFrequency = settings.policy().isLfu();
+    byModification = settings.policy().isLrm();
   }
 
   /** Sets whether subsequent commands count as accesses. Those of a NO-TOUCH client do not. */
@@ -88,6 +90,15 @@ public final class AccessStats {
     }
   }
 
+  /** Under an LRM policy, this is the only kind of access that counts, even with NO-TOUCH. */
+  void recordModification(KeyEntry entry, byte[] argument) {
+    if (byModification) {
+      entry.accessBits(second << LOW_BITS | fifth);
+    } else {
+      maybeRecordAccess(entry, argument);
+    }
+  }
+
   void maybeRecordAccess(KeyEntry entry, byte[] argument) {
     if (counting) {
       recordAccess(entry, argument);
@@ -96,6 +107,9 @@ public final class AccessStats {
 
   @SuppressWarnings("ReferenceEquality") // compares arguments, not keys
   void recordAccess(KeyEntry entry, byte[] argument) {
+    if (byModification) {
+      return;
+    }
     if (!byFrequency) {
       entry.accessBits(second << LOW_BITS | fifth);
     } else if (argument != counted) {

@@ -8,9 +8,11 @@ public enum EvictionPolicy {
   VOLATILE_LFU,
   VOLATILE_RANDOM,
   VOLATILE_TTL,
+  VOLATILE_LRM,
   ALLKEYS_LRU,
   ALLKEYS_LFU,
   ALLKEYS_RANDOM,
+  ALLKEYS_LRM,
   NOEVICTION;
 
   /** Returns the policy with this name in CONFIG, or {@code NOEVICTION} if the name is unknown. */
@@ -30,12 +32,17 @@ public enum EvictionPolicy {
 
   /** Whether keys without a TTL may also be evicted. */
   public boolean evictsAnyKey() {
-    return this == ALLKEYS_LRU || this == ALLKEYS_LFU || this == ALLKEYS_RANDOM;
+    return this == ALLKEYS_LRU || this == ALLKEYS_LFU || this == ALLKEYS_RANDOM || this == ALLKEYS_LRM;
   }
 
   /** Whether this is an LFU policy. */
   public boolean isLfu() {
     return this == VOLATILE_LFU || this == ALLKEYS_LFU;
+  }
+
+  /** Whether this policy evicts the least recently modified keys, so that reads do not count. */
+  public boolean isLrm() {
+    return this == VOLATILE_LRM || this == ALLKEYS_LRM;
   }
 
   /** Whether this is an LRU policy. */

@@ -129,7 +129,7 @@ public final class EvictionSampler {
       return Long.MIN_VALUE;
     }
     return switch (settings.policy()) {
-      case VOLATILE_LRU, VOLATILE_LFU, ALLKEYS_LRU, ALLKEYS_LFU ->
+      case VOLATILE_LRU, VOLATILE_LFU, VOLATILE_LRM, ALLKEYS_LRU, ALLKEYS_LFU, ALLKEYS_LRM ->
           databases.accessStats().score(entry);
       case VOLATILE_RANDOM, ALLKEYS_RANDOM -> random.getAsLong();
       case VOLATILE_TTL -> expiresAt;

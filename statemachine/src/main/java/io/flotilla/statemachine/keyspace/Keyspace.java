@@ -543,7 +543,7 @@ public final class Keyspace {
       walks.removed(entry);
     }
     rewrite(key, entry, value, expiresAtMillis, version);
-    accessStats.maybeRecordAccess(entry, key);
+    accessStats.recordModification(entry, key);
   }
 
   private void rewrite(
@@ -656,7 +656,7 @@ public final class Keyspace {
       return false;
     }
     beforeWrite(key, entry);
-    accessStats.maybeRecordAccess(entry, key);
+    accessStats.recordModification(entry, key);
     schedule(key, entry, entry.keyExpiresAtMillis(), expiresAtMillis);
     entry.version(shared.version);
     reportChanged(key);

@@ -87,7 +87,8 @@ public final class ClusterSettings {
                   .map(EvictionPolicy::configName)
                   .toArray(String[]::new)),
           EvictionPolicy::named,
-          "noeviction");
+          "noeviction")
+          .level(policy -> policy.isLrm() ? FeatureLevel.LRM_POLICIES : FeatureLevel.FIRST);
   private static final ClusterSetting<Long> MAXMEMORY_SAMPLES =
       number("maxmemory-samples", integer(1, Integer.MAX_VALUE), MemorySettings.DEFAULTS.samples());
   private static final ClusterSetting<Long> LFU_LOG_FACTOR =

@@ -113,11 +113,30 @@ final class EvictionTest {
   }
 
   @Test
+  void lrmCountsOnlyModifications() {
+    policy("allkeys-lrm");
+    for (String key : List.of("read", "unchanged", "extended", "expiring", "later")) {
+      run("SADD " + key + " a");
+      shard.advance(1000);
+    }
+    run("SADD extended b");
+    shard.advance(1000);
+    run("EXPIRE expiring 1000");
+    shard.advance(1000);
+    run("SMEMBERS read");
+    run("TOUCH read");
+    run("SADD unchanged a");
+
+    assertThat(names(1 << 20)).containsExactly("read", "unchanged", "later", "extended", "expiring");
+    assertThat(number("OBJECT IDLETIME read")).isEqualTo(7);
+  }
+
+  @Test
   void volatilePoliciesEvictOnlyKeysWithTtl() {
     repeat(2000, "HSET h# f v");
     repeat(2000, "HEXPIRE h# 50 FIELDS 1 f");
     run("SET late v EX 200");
-    for (String name : List.of("volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl")) {
+    for (String name : List.of("volatile-lru", "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl")) {
       policy(name);
       assertThat(names(1)).as(name).containsExactly("late");
     }

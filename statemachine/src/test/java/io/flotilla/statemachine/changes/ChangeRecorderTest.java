@@ -71,6 +71,9 @@ final class ChangeRecorderTest {
           ZADD z 1 a 2 b       | BZPOPMAX y z 0             | ZPOPMAX z
           ZADD z 1 a 2 b       | BZMPOP 0 1 z MIN COUNT 5   | ZPOPMIN z 5
           ZADD z 0 a 0 b 0 c   | ZREMRANGEBYLEX z [b +      | ZREMRANGEBYRANK z 1 2
+          DBSIZE               | ZADD z CH 0x10 0xa 1e3 b   | ZADD z CH 16 0xa 1000 b
+          DBSIZE               | ZINCRBY z 0x1p-1 a         | ZINCRBY z 0.5 a
+          DBSIZE               | GEOADD g NX 0x1 +2.50 0x3  | GEOADD g NX 1 2.5 0x3
           BLPOP q 0            | RPUSH q x                  | RPUSH q x; LPOP q
           DBSIZE               | XADD x * f v               | XADD x 1800000000000-0 f v
           XADD x 1 f v         | XADD x IDMP p i * f v      | MULTI; XADD x 1800000000000-0 f v; XIDMPRECORD x p i 1800000000000-0; EXEC

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.scripting.compiler.Op;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import org.jspecify.annotations.Nullable;
 
@@ -166,7 +167,7 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] + numbers[c]);
+              setNumber(values, numbers, a, Nans.result(numbers[b] + numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -174,7 +175,7 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] - numbers[c]);
+              setNumber(values, numbers, a, Nans.result(numbers[b] - numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -182,7 +183,7 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] * numbers[c]);
+              setNumber(values, numbers, a, Nans.result(numbers[b] * numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -190,28 +191,31 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] / numbers[c]);
+              setNumber(values, numbers, a, Nans.result(numbers[b] / numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
           case Op.ADD_NUMBER -> {
             int b = base + (low >>> 16);
             if (values[b] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] + constants[(int) (instruction >> 32)]);
+              double result = numbers[b] + constants[(int) (instruction >> 32)];
+              setNumber(values, numbers, a, Nans.result(result, numbers[b], 0));
               continue;
             }
           }
           case Op.SUB_NUMBER -> {
             int b = base + (low >>> 16);
             if (values[b] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] - constants[(int) (instruction >> 32)]);
+              double result = numbers[b] - constants[(int) (instruction >> 32)];
+              setNumber(values, numbers, a, Nans.result(result, numbers[b], 0));
               continue;
             }
           }
           case Op.MUL_NUMBER -> {
             int b = base + (low >>> 16);
             if (values[b] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, numbers[b] * constants[(int) (instruction >> 32)]);
+              double result = numbers[b] * constants[(int) (instruction >> 32)];
+              setNumber(values, numbers, a, Nans.result(result, numbers[b], 0));
               continue;
             }
           }

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.scripting.values.CNumberFormat;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
@@ -421,7 +422,7 @@ final class InstructionSemantics {
     Double x = number(left);
     Double y = number(right);
     if (x != null && y != null) {
-      return Values.box(calculate(opcode, x, y));
+      return Values.box(Nans.result(calculate(opcode, x, y), x, y));
     }
     Object metamethod = metamethod(eventOf(opcode), left, right);
     if (metamethod == null) {
@@ -460,7 +461,7 @@ final class InstructionSemantics {
   private @Nullable Object negate(@Nullable Object value) {
     Double number = number(value);
     if (number != null) {
-      return -number;
+      return Nans.signed(-number, !Nans.isPositive(number), interpreter.host().featureLevel());
     }
     Object metamethod = metamethod(Metafields.UNM, value, value);
     if (metamethod == null) {

@@ -63,8 +63,8 @@ import java.util.Map;
  * the script.
  *
  * <p><b>Determinism.</b> No clock, no randomness except {@link Host#random}, no Java hash iteration
- * order, no {@code Math.sin}; {@code PurityTest} enforces this. NaN has no sign: write its bits
- * with {@code Double.doubleToLongBits}, never the raw variant.
+ * order, no {@code Math.sin}; {@code PurityTest} enforces this. Pass each NaN that is computed or
+ * decoded through {@code Nans}, and never write its raw bits.
  */
 public final class Library {
   private final String name;

@@ -1,10 +1,12 @@
 package io.flotilla.statemachine.scripting.libraries;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LibraryFunction;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -182,7 +184,12 @@ public final class BaseLibrary {
     if (base == 10) {
       Object value = call.checkAny(1);
       chargeForParsing(call, value);
-      call.push(Values.toNumber(value));
+      Double number = Values.toNumber(value);
+      if (number != null && number.isNaN() && value instanceof LuaString text) {
+        boolean positive = Ascii.text(text.bytes()).strip().charAt(0) != '-';
+        number = Nans.signed(number, positive, call.host().featureLevel());
+      }
+      call.push(number);
       return;
     }
     LuaString text = call.string(1);

@@ -8,6 +8,7 @@ import io.flotilla.statemachine.scripting.values.LightUserdata;
 import io.flotilla.statemachine.scripting.values.LuaError;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -261,7 +262,11 @@ final class JsonReader {
     if (number == null) {
       fail("invalid number", position);
     } else {
-      setToken(Token.T_NUMBER, end - position, number);
+      Double signed =
+          number.isNaN()
+              ? Double.valueOf(Nans.signed(number, text[position] != '-', call.host().featureLevel()))
+              : number;
+      setToken(Token.T_NUMBER, end - position, signed);
     }
   }
 

@@ -7,6 +7,7 @@ import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LibraryFunction;
 import io.flotilla.statemachine.scripting.values.Budget;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.function.DoubleUnaryOperator;
 import org.jspecify.annotations.Nullable;
@@ -25,17 +26,17 @@ public final class MathLibrary {
     return Library.named("math")
         .value("pi", Math.PI)
         .value("huge", Double.POSITIVE_INFINITY)
-        .function("abs", call -> call.push(Math.abs(call.number(1))))
+        .function("abs", call -> call.push(Nans.signed(Math.abs(call.number(1)), true, call.host().featureLevel())))
         .function("acos", transcendental(StrictMath::acos))
         .function("asin", transcendental(StrictMath::asin))
         .function("atan", transcendental(StrictMath::atan))
         .function("atan2", MathLibrary::atan2)
-        .function("ceil", call -> call.push(Math.ceil(call.number(1))))
+        .function("ceil", call -> push(call, Math.ceil(call.number(1))))
         .function("cos", transcendental(StrictMath::cos))
         .function("cosh", transcendental(StrictMath::cosh))
-        .function("deg", call -> call.push(call.number(1) / (Math.PI / 180)))
+        .function("deg", call -> push(call, call.number(1) / (Math.PI / 180)))
         .function("exp", transcendental(StrictMath::exp))
-        .function("floor", call -> call.push(Math.floor(call.number(1))))
+        .function("floor", call -> push(call, Math.floor(call.number(1))))
         .function("fmod", MathLibrary::fmod)
         .function("frexp", MathLibrary::frexp)
         .function("ldexp", MathLibrary::ldexp)
@@ -46,12 +47,12 @@ public final class MathLibrary {
         .function("mod", MathLibrary::fmod)
         .function("modf", MathLibrary::modf)
         .function("pow", MathLibrary::pow)
-        .function("rad", call -> call.push(call.number(1) * (Math.PI / 180)))
+        .function("rad", call -> push(call, call.number(1) * (Math.PI / 180)))
         .function("random", MathLibrary::random)
         .function("randomseed", call -> generator(call).seed((int) call.integer(1)))
         .function("sin", transcendental(StrictMath::sin))
         .function("sinh", transcendental(StrictMath::sinh))
-        .function("sqrt", call -> call.push(Math.sqrt(call.number(1))))
+        .function("sqrt", call -> push(call, Math.sqrt(call.number(1))))
         .function("tan", transcendental(StrictMath::tan))
         .function("tanh", transcendental(StrictMath::tanh));
   }
@@ -59,8 +60,16 @@ public final class MathLibrary {
   private static LibraryFunction.Body transcendental(DoubleUnaryOperator function) {
     return call -> {
       call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
-      call.push(function.applyAsDouble(call.number(1)));
+      push(call, function.applyAsDouble(call.number(1)));
     };
+  }
+
+  /** A NaN has the sign of the first argument if that is one. */
+  private static void push(Call call, double result) {
+    call.push(
+        Double.isNaN(result)
+            ? Nans.result(result, call.checkAny(1) instanceof Double first ? first : 0, 0)
+            : result);
   }
 
   // If both arguments are invalid, Redis reports the second, so it is checked first.
@@ -68,44 +77,44 @@ public final class MathLibrary {
   private static void atan2(Call call) {
     call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double x = call.number(2);
-    call.push(StrictMath.atan2(call.number(1), x));
+    push(call, StrictMath.atan2(call.number(1), x));
   }
 
   private static void pow(Call call) {
     call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double exponent = call.number(2);
-    call.push(Values.power(call.number(1), exponent));
+    push(call, Values.power(call.number(1), exponent));
   }
 
   private static void fmod(Call call) {
     call.chargeSteps(Budget.TRANSCENDENTAL_STEPS);
     double divisor = call.number(2);
-    call.push(call.number(1) % divisor);
+    push(call, call.number(1) % divisor);
   }
 
   private static void modf(Call call) {
     double number = call.number(1);
     double integral = number < 0 ? Math.ceil(number) : Math.floor(number);
-    call.push(integral);
-    call.push(Math.copySign(Double.isInfinite(number) ? 0 : number - integral, number));
+    push(call, integral);
+    push(call, Math.copySign(Double.isInfinite(number) ? 0 : number - integral, number));
   }
 
   private static void frexp(Call call) {
     double number = call.number(1);
     if (number == 0 || Double.isNaN(number) || Double.isInfinite(number)) {
-      call.push(number);
+      push(call, number);
       call.push(0);
       return;
     }
     int subnormalScale = Math.abs(number) < Double.MIN_NORMAL ? 54 : 0;
     int exponent = Math.getExponent(Math.scalb(number, subnormalScale)) + 1 - subnormalScale;
-    call.push(Math.scalb(Math.scalb(number, subnormalScale), -exponent - subnormalScale));
+    push(call, Math.scalb(Math.scalb(number, subnormalScale), -exponent - subnormalScale));
     call.push(exponent);
   }
 
   private static void ldexp(Call call) {
     int exponent = (int) call.integer(2);
-    call.push(Math.scalb(call.number(1), exponent));
+    push(call, Math.scalb(call.number(1), exponent));
   }
 
   private static void max(Call call) {

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -79,7 +80,7 @@ public final class MessagePackLibrary {
       if (asFloat == number) {
         writeBigEndian(buffer.add(0xca), Float.floatToIntBits(asFloat), 4);
       } else {
-        long bits = Double.isNaN(number) ? NAN_BITS : Double.doubleToLongBits(number);
+        long bits = Nans.isNegative(number) ? NAN_BITS : Double.doubleToLongBits(number);
         writeBigEndian(buffer.add(0xcb), bits, 8);
       }
     } else if (integer >= 0) {
@@ -266,8 +267,8 @@ public final class MessagePackLibrary {
         case 0xc0 -> null;
         case 0xc2 -> false;
         case 0xc3 -> true;
-        case 0xca -> Values.box(Float.intBitsToFloat((int) readBigEndian(4)));
-        case 0xcb -> Values.box(Double.longBitsToDouble(readBigEndian(8)));
+        case 0xca -> Values.box(Nans.fromFloatBits((int) readBigEndian(4), call.host().featureLevel()));
+        case 0xcb -> Values.box(Nans.fromBits(readBigEndian(8), call.host().featureLevel()));
         case 0xcc -> Values.box((double) readBigEndian(1));
         case 0xcd -> Values.box((double) readBigEndian(2));
         case 0xce -> Values.box((double) readBigEndian(4));

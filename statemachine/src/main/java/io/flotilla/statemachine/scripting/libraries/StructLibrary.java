@@ -1,9 +1,11 @@
 package io.flotilla.statemachine.scripting.libraries;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.scripting.interpreter.Call;
 import io.flotilla.statemachine.scripting.interpreter.Library;
 import io.flotilla.statemachine.scripting.interpreter.LuaBuffer;
 import io.flotilla.statemachine.scripting.values.LuaString;
+import io.flotilla.statemachine.scripting.values.Nans;
 import io.flotilla.statemachine.scripting.values.Values;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -136,11 +138,13 @@ public final class StructLibrary {
         case 'b', 'B', 'h', 'H', 'i', 'I', 'l', 'L', 'T' ->
             write(buffer, bits(number(call, argument++)), format.size, format.bigEndian);
         case 'f' -> {
-          int bits = Float.floatToIntBits((float) number(call, argument++));
+          double number = number(call, argument++);
+          int bits = Float.floatToIntBits((float) number) | nanSign(call, number) << 31;
           write(buffer, bits, 4, format.bigEndian);
         }
         case 'd' -> {
-          long bits = Double.doubleToLongBits(number(call, argument++));
+          double number = number(call, argument++);
+          long bits = Double.doubleToLongBits(number) | (long) nanSign(call, number) << 63;
           write(buffer, bits, 8, format.bigEndian);
         }
         case 'x' -> buffer.add(0);
@@ -159,6 +163,10 @@ public final class StructLibrary {
       }
     }
     call.push(buffer);
+  }
+
+  private static int nanSign(Call call, double number) {
+    return Nans.isNegative(number) && call.host().featureLevel() >= FeatureLevel.SIGNED_NANS ? 1 : 0;
   }
 
   private static double number(Call call, int argument) {
@@ -202,8 +210,8 @@ public final class StructLibrary {
         case 'b', 'h', 'i', 'l' -> fields.add(Values.box(signed(data, offset, format)));
         case 'B', 'H', 'I', 'L', 'T' -> fields.add(Values.box(unsigned(data, offset, format)));
         case 'x' -> {}
-        case 'f' -> fields.add(Values.box(Float.intBitsToFloat((int) read(data, offset, format))));
-        case 'd' -> fields.add(Values.box(Double.longBitsToDouble(read(data, offset, format))));
+        case 'f' -> fields.add(Values.box(Nans.fromFloatBits((int) read(data, offset, format), call.host().featureLevel())));
+        case 'd' -> fields.add(Values.box(Nans.fromBits(read(data, offset, format), call.host().featureLevel())));
         case 'c' -> {
           if (size == 0) {
             Double previousSize = fields.isEmpty() ? null : Values.toNumber(fields.getLast());

@@ -16,8 +16,7 @@ import org.jspecify.annotations.Nullable;
  * take a fast path: if the shortest round-trip representation has at most 14 digits, {@code %.14g}
  * prints the same digits, because the double is closer to them than to any other 14 digits.
  *
- * <p>NaN is formatted as {@code -nan}, because {@code 0/0} has its sign bit set on the CPUs that
- * Redis usually runs on. The actual sign would differ between hosts.
+ * <p>{@link Nans} defines the sign of a NaN.
  */
 public final class CNumberFormat {
   private static final int STEPS = 4;
@@ -112,7 +111,10 @@ public final class CNumberFormat {
   }
 
   private static String special(double number) {
-    return Double.isNaN(number) ? "-nan" : number > 0 ? "inf" : "-inf";
+    if (Double.isNaN(number)) {
+      return Nans.isPositive(number) ? "nan" : "-nan";
+    }
+    return number > 0 ? "inf" : "-inf";
   }
 
   private static boolean isNegative(double number) {
