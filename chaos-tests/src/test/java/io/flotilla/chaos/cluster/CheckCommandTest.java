@@ -16,8 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 final class CheckCommandTest {
   /** These depend on the host, or fail on every cluster that {@code flotilla up} starts. */
-  private static final String ACCEPTED =
-      "zones,memory,disk,fsync,open-files,mappings,tls,token";
+  private static final String ACCEPTED = "zones,memory,disk,fsync,open-files,mappings,tls,token";
 
   @Test
   void remediesTakeEffectAndDeadNodeIsUnknown(@TempDir Path archive) throws IOException {

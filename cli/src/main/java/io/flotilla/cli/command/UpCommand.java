@@ -46,8 +46,9 @@ import picocli.CommandLine.Option;
  * Starts a cluster of separate node processes on this host and returns when it is ready.
  *
  * <p>The first run writes the plan and one configuration per node; the nodes then form the cluster
- * themselves, and the command removes their member lists. Later runs read the plan and start any stopped nodes. The command keeps no state of
- * its own, so it can be rerun after being killed partway.
+ * themselves, and the command removes their member lists. Later runs read the plan and start any
+ * stopped nodes. The command keeps no state of its own, so it can be rerun after being killed
+ * partway.
  */
 @Command(
     name = "up",

@@ -213,8 +213,8 @@ public final class LocalCluster {
   }
 
   /**
-   * Prepares the start of an existing cluster. Its nodes may form a cluster only if none of them has
-   * any data. An interrupted formation is left as it is.
+   * Prepares the start of an existing cluster. Its nodes may form a cluster only if none of them
+   * has any data. An interrupted formation is left as it is.
    */
   public void prepareStart(LocalClusterPlan plan) {
     try {

@@ -152,7 +152,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
     this.verification =
         new ReplicaVerification(
             nodeRpc, grpc, new ReplicaDigests(grpc, executor), executor, checks);
-    this.settings = new ConfigHandlers(node.settings(), changes -> Restrictions.confirm(clients.leaders(), changes));
+    this.settings =
+        new ConfigHandlers(
+            node.settings(), changes -> Restrictions.confirm(clients.leaders(), changes));
     this.draining = new NodeDrain(node.membership(), nodeRpc);
     SlotOperations records = new SlotOperations(clients.migration(), clients.clock()::nowMillis);
     this.operations =

@@ -62,7 +62,11 @@ public final class ClientPause {
     if (!session.isPlain()) {
       context.clients().pause(now, requested);
       queries.askAll(
-          session, Query.CLIENT_PAUSE, new byte[0][], answers -> outcome(session, answers), callback);
+          session,
+          Query.CLIENT_PAUSE,
+          new byte[0][],
+          answers -> outcome(session, answers),
+          callback);
       return;
     }
     synchronized (this) {

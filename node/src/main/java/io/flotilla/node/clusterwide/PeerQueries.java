@@ -48,7 +48,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p>A node that is down or does not answer in time is left out; see {@link #askAllNamingSilent}.
- * An error on any node becomes the reply. A connection runs one query at a time and reads no further request meanwhile.
+ * An error on any node becomes the reply. A connection runs one query at a time and reads no
+ * further request meanwhile.
  *
  * <p>Thread-safe.
  */
@@ -270,7 +271,10 @@ public final class PeerQueries {
       ReplyCallback callback) {
     session
         .feature(QueryQueue.class, QueryQueue::new)
-        .add(() -> gather(session, query, argv.get(), node -> true, name -> {}, callback), merge, callback);
+        .add(
+            () -> gather(session, query, argv.get(), node -> true, name -> {}, callback),
+            merge,
+            callback);
   }
 
   private void askHere(

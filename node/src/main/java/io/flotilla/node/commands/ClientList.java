@@ -44,7 +44,8 @@ public final class ClientList {
             CommandUtils.prompt((session, argv) -> verbatim(callerLine(session, argv) + "\n")))
         .inOrder(
             "client|list", queries.command(Query.CLIENT_LIST, (argv, answers) -> joined(answers)))
-        .inOrder("client|kill", 
+        .inOrder(
+            "client|kill",
             (NodeCommand.Async)
                 (session, argv, callback) ->
                     queries.askAllNamingSilent(

@@ -299,7 +299,8 @@ final class ConfigCommands {
     if (reply instanceof Reply.Error || !Restrictions.areAmong(shared)) {
       later.complete(reply);
     } else {
-      new ClusterWideCommand(CommandRunner.Target.NODE, any -> Restrictions.confirm(cluster, shared))
+      new ClusterWideCommand(
+              CommandRunner.Target.NODE, any -> Restrictions.confirm(cluster, shared))
           .start(session, new byte[][] {Ascii.bytes("CONFIG")}, later);
     }
   }

@@ -19,7 +19,6 @@ import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.proto.metadata.SearchIndex;
-import io.flotilla.search.common.SearchErrors;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -188,7 +187,8 @@ final class IndexCommands {
     byte[][] argv = call.request().arguments();
     // An index always reflects all keys, so this option cannot leave the existing ones out.
     int at = Ascii.equalsIgnoreCase(argv[2], "SKIPINITIALSCAN") ? 3 : 2;
-    if (!Ascii.equalsIgnoreCase(argv[at], "SCHEMA") || !Ascii.equalsIgnoreCase(argv[at + 1], "ADD")) {
+    if (!Ascii.equalsIgnoreCase(argv[at], "SCHEMA")
+        || !Ascii.equalsIgnoreCase(argv[at + 1], "ADD")) {
       throw new CommandException("Unknown argument: expected SCHEMA ADD");
     }
     change(set -> {

@@ -193,7 +193,8 @@ final class ClientServer {
         new SessionContext(
             connections,
             slotLoad,
-            NodeCommands.registry(table, nodeInfo, parameters, queries, shared, rpc.leaders(), features(rpc)),
+            NodeCommands.registry(
+                table, nodeInfo, parameters, queries, shared, rpc.leaders(), features(rpc)),
             new Router(views, hints, nodeInfo.self()),
             hints,
             node::replicaOf,

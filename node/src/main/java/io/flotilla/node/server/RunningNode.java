@@ -655,7 +655,15 @@ public final class RunningNode implements AutoCloseable {
                 nonBlocking));
     state.setEnvironment(
         new EnvironmentReporter(
-            config, process, memory, disk, faults.diskProbe(), tls, secret, clientServer, new InitialMembersCheck(config)));
+            config,
+            process,
+            memory,
+            disk,
+            faults.diskProbe(),
+            tls,
+            secret,
+            clientServer,
+            new InitialMembersCheck(config)));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     resources.push(archive.start());

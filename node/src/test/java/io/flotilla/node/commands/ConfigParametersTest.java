@@ -88,7 +88,8 @@ final class ConfigParametersTest {
       assertThat(client.call("CONFIG SET hz 20 " + name + " 2")).contains("between 0 and 1");
     }
     client.expect(
-        "CONFIG GET hz min-replicas-to-write", "[\"hz\", \"10\", \"min-replicas-to-write\", \"1\"]");
+        "CONFIG GET hz min-replicas-to-write",
+        "[\"hz\", \"10\", \"min-replicas-to-write\", \"1\"]");
   }
 
   @Test
@@ -100,7 +101,8 @@ final class ConfigParametersTest {
     client.expect("CONFIG SET protected-mode no", "OK");
 
     node.cluster.seen =
-        state -> state.setNodes(0, state.getNodes(0).toBuilder().setFeatureLevel(FeatureLevel.NEWEST));
+        state ->
+            state.setNodes(0, state.getNodes(0).toBuilder().setFeatureLevel(FeatureLevel.NEWEST));
     client.expect(command, "OK").expect("CONFIG REWRITE", "OK");
   }
 

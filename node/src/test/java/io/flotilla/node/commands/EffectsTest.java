@@ -59,7 +59,8 @@ final class EffectsTest {
   void whateverTheReferenceCallsIneffectiveIsClassified() throws IOException {
     List<String> admitted =
         Files.readAllLines(NOTES).stream()
-            .filter(line -> line.matches("[a-z].*(no effect|does nothing|ignores|are equivalent).*"))
+            .filter(
+                line -> line.matches("[a-z].*(no effect|does nothing|ignores|are equivalent).*"))
             .flatMap(line -> Stream.of(line.split(" \\| ", 2)[0].split(", ", -1)))
             .toList();
     List<String> classified = listed("command", WITHOUT_EFFECT);

@@ -119,7 +119,9 @@ final class PlainAdministrationTest {
   void replicaReadsSetAtOneClusterPortAreLinearizableEverywhere() {
     connect("n1", "client").expect("CONFIG SET flotilla-replica-reads linearizable", "OK");
     List<RespClient> readers =
-        nodes.names().stream().map(name -> connect(name, "client").expect("READONLY", "OK")).toList();
+        nodes.names().stream()
+            .map(name -> connect(name, "client").expect("READONLY", "OK"))
+            .toList();
     for (int i = 0; i < 50; i++) {
       a.expect("SET fresh " + i, "OK");
       for (RespClient reader : readers) {

@@ -32,7 +32,9 @@ final class Projection {
   /** With a highlighter, the TEXT fields by their hash fields or JSON paths. */
   private final Map<String, FieldDefinition> textFields = new HashMap<>();
 
-  /** Without RETURN, it selects the distances, the fields that options name, and the whole value. */
+  /**
+   * Without RETURN, it selects the distances, the fields that options name, and the whole value.
+   */
   Projection(
       IndexDefinition definition,
       Selection selection,

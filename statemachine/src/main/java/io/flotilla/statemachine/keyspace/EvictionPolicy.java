@@ -32,7 +32,10 @@ public enum EvictionPolicy {
 
   /** Whether keys without a TTL may also be evicted. */
   public boolean evictsAnyKey() {
-    return this == ALLKEYS_LRU || this == ALLKEYS_LFU || this == ALLKEYS_RANDOM || this == ALLKEYS_LRM;
+    return this == ALLKEYS_LRU
+        || this == ALLKEYS_LFU
+        || this == ALLKEYS_RANDOM
+        || this == ALLKEYS_LRM;
   }
 
   /** Whether this is an LFU policy. */

@@ -81,13 +81,13 @@ public final class ClusterSettings {
   public static final ClusterSetting<Long> MAXMEMORY = number("maxmemory", BYTES, 0);
   private static final ClusterSetting<EvictionPolicy> MAXMEMORY_POLICY =
       add(
-          "maxmemory-policy",
-          choice(
-              Stream.of(EvictionPolicy.values())
-                  .map(EvictionPolicy::configName)
-                  .toArray(String[]::new)),
-          EvictionPolicy::named,
-          "noeviction")
+              "maxmemory-policy",
+              choice(
+                  Stream.of(EvictionPolicy.values())
+                      .map(EvictionPolicy::configName)
+                      .toArray(String[]::new)),
+              EvictionPolicy::named,
+              "noeviction")
           .level(policy -> policy.isLrm() ? FeatureLevel.LRM_POLICIES : FeatureLevel.FIRST);
   private static final ClusterSetting<Long> MAXMEMORY_SAMPLES =
       number("maxmemory-samples", integer(1, Integer.MAX_VALUE), MemorySettings.DEFAULTS.samples());

@@ -127,7 +127,8 @@ final class EvictionTest {
     run("TOUCH read");
     run("SADD unchanged a");
 
-    assertThat(names(1 << 20)).containsExactly("read", "unchanged", "later", "extended", "expiring");
+    assertThat(names(1 << 20))
+        .containsExactly("read", "unchanged", "later", "extended", "expiring");
     assertThat(number("OBJECT IDLETIME read")).isEqualTo(7);
   }
 
@@ -136,7 +137,9 @@ final class EvictionTest {
     repeat(2000, "HSET h# f v");
     repeat(2000, "HEXPIRE h# 50 FIELDS 1 f");
     run("SET late v EX 200");
-    for (String name : List.of("volatile-lru", "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl")) {
+    for (String name :
+        List.of(
+            "volatile-lru", "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl")) {
       policy(name);
       assertThat(names(1)).as(name).containsExactly("late");
     }

@@ -167,7 +167,8 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, Nans.result(numbers[b] + numbers[c], numbers[b], numbers[c]));
+              setNumber(
+                  values, numbers, a, Nans.result(numbers[b] + numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -175,7 +176,8 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, Nans.result(numbers[b] - numbers[c], numbers[b], numbers[c]));
+              setNumber(
+                  values, numbers, a, Nans.result(numbers[b] - numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -183,7 +185,8 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, Nans.result(numbers[b] * numbers[c], numbers[b], numbers[c]));
+              setNumber(
+                  values, numbers, a, Nans.result(numbers[b] * numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }
@@ -191,7 +194,8 @@ final class DispatchLoop {
             int b = base + (low >>> 16);
             int c = base + (int) (instruction >> 32);
             if (values[b] == Coroutine.NUMBER && values[c] == Coroutine.NUMBER) {
-              setNumber(values, numbers, a, Nans.result(numbers[b] / numbers[c], numbers[b], numbers[c]));
+              setNumber(
+                  values, numbers, a, Nans.result(numbers[b] / numbers[c], numbers[b], numbers[c]));
               continue;
             }
           }

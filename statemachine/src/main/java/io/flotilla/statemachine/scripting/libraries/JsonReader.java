@@ -264,7 +264,8 @@ final class JsonReader {
     } else {
       Double signed =
           number.isNaN()
-              ? Double.valueOf(Nans.signed(number, text[position] != '-', call.host().featureLevel()))
+              ? Double.valueOf(
+                  Nans.signed(number, text[position] != '-', call.host().featureLevel()))
               : number;
       setToken(Token.T_NUMBER, end - position, signed);
     }

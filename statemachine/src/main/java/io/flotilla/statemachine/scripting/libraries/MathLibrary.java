@@ -26,7 +26,10 @@ public final class MathLibrary {
     return Library.named("math")
         .value("pi", Math.PI)
         .value("huge", Double.POSITIVE_INFINITY)
-        .function("abs", call -> call.push(Nans.signed(Math.abs(call.number(1)), true, call.host().featureLevel())))
+        .function(
+            "abs",
+            call ->
+                call.push(Nans.signed(Math.abs(call.number(1)), true, call.host().featureLevel())))
         .function("acos", transcendental(StrictMath::acos))
         .function("asin", transcendental(StrictMath::asin))
         .function("atan", transcendental(StrictMath::atan))

@@ -267,7 +267,8 @@ public final class MessagePackLibrary {
         case 0xc0 -> null;
         case 0xc2 -> false;
         case 0xc3 -> true;
-        case 0xca -> Values.box(Nans.fromFloatBits((int) readBigEndian(4), call.host().featureLevel()));
+        case 0xca ->
+            Values.box(Nans.fromFloatBits((int) readBigEndian(4), call.host().featureLevel()));
         case 0xcb -> Values.box(Nans.fromBits(readBigEndian(8), call.host().featureLevel()));
         case 0xcc -> Values.box((double) readBigEndian(1));
         case 0xcd -> Values.box((double) readBigEndian(2));

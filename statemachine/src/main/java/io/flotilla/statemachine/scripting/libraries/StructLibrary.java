@@ -166,7 +166,9 @@ public final class StructLibrary {
   }
 
   private static int nanSign(Call call, double number) {
-    return Nans.isNegative(number) && call.host().featureLevel() >= FeatureLevel.SIGNED_NANS ? 1 : 0;
+    return Nans.isNegative(number) && call.host().featureLevel() >= FeatureLevel.SIGNED_NANS
+        ? 1
+        : 0;
   }
 
   private static double number(Call call, int argument) {
@@ -210,8 +212,14 @@ public final class StructLibrary {
         case 'b', 'h', 'i', 'l' -> fields.add(Values.box(signed(data, offset, format)));
         case 'B', 'H', 'I', 'L', 'T' -> fields.add(Values.box(unsigned(data, offset, format)));
         case 'x' -> {}
-        case 'f' -> fields.add(Values.box(Nans.fromFloatBits((int) read(data, offset, format), call.host().featureLevel())));
-        case 'd' -> fields.add(Values.box(Nans.fromBits(read(data, offset, format), call.host().featureLevel())));
+        case 'f' ->
+            fields.add(
+                Values.box(
+                    Nans.fromFloatBits(
+                        (int) read(data, offset, format), call.host().featureLevel())));
+        case 'd' ->
+            fields.add(
+                Values.box(Nans.fromBits(read(data, offset, format), call.host().featureLevel())));
         case 'c' -> {
           if (size == 0) {
             Double previousSize = fields.isEmpty() ? null : Values.toNumber(fields.getLast());
