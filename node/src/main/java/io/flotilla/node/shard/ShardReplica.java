@@ -297,6 +297,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   }
 
   /** Sets the shard's clock to the cluster's time. Thread-safe; fails like {@link #propose}. */
+  @SuppressWarnings("FutureReturnValueIgnored") // The inner future is unwrapped and returned.
   public CompletableFuture<LogPosition> resetClock() {
     return onLoop(now -> clockReset.start()).thenCompose(outcome -> outcome);
   }
