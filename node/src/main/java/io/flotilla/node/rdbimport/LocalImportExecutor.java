@@ -18,6 +18,7 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
@@ -282,7 +283,7 @@ public final class LocalImportExecutor {
   private static void add(LoadOutcome.Builder b, Reply reply) {
     b.addNumbers(reply instanceof Reply.Int number ? number.value() : 0);
     if (reply instanceof Reply.Error error && b.getError().isEmpty()) {
-      b.setError(error.text());
+      b.setError(RedisErrors.withoutExecAbort(error).text());
     }
   }
 

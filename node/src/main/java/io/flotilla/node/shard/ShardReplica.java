@@ -164,7 +164,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
               checking = false;
               checks.accept(check);
             });
-    machine.moves().setExportQueues(node::newChunkQueue);
+    machine.setChunkQueues(node::newChunkQueue);
     this.clock =
         new LeaderClock(
             node.clocks.nanoTime(),

@@ -5,12 +5,14 @@ import io.flotilla.proto.archive.Flush;
 import io.flotilla.proto.snapshot.ArchiveState;
 import io.flotilla.proto.snapshot.ShardHead;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.keyspace.UndoRecord;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionId;
 import java.util.ArrayDeque;
 import java.util.Comparator;
 import java.util.Deque;
+import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Supplier;
@@ -63,9 +65,10 @@ final class ArchiveProgress implements SnapshotHeaderSection {
   }
 
   /** Records a successful write command if it is a flush. Archiving must be on. */
-  void written(byte[] name, int database, long entryIndex, long timeMillis) {
+  void written(byte[] name, int database, long entryIndex, long timeMillis, UndoRecord undo) {
     boolean all = Ascii.equalsIgnoreCase(name, "FLUSHALL");
     if (all || Ascii.equalsIgnoreCase(name, "FLUSHDB")) {
+      undo.saveOnce(this, this::saveFlushes);
       Flush.Builder flush =
           Flush.newBuilder()
               .setIndex(entryIndex)
@@ -76,6 +79,14 @@ final class ArchiveProgress implements SnapshotHeaderSection {
       }
       add(flush.build());
     }
+  }
+
+  private Runnable saveFlushes() {
+    List<Flush> saved = flushesByDatabase.values().stream().flatMap(Deque::stream).toList();
+    return () -> {
+      flushesByDatabase.clear();
+      saved.forEach(flush -> flushesOf(flush.getDatabase()).addLast(flush));
+    };
   }
 
   /** Runs a DECIDE or COMMIT, and attributes its flushes to the transaction. */

@@ -67,6 +67,7 @@ final class CommandExecutor {
   private final ScriptService scripts;
   private final LockChecks locks;
   private final ScriptRedirection redirection;
+  private final UndoableItems undoable;
   private final ReplicaLocalValues localValues = new ReplicaLocalValues(this);
   private Runnable settingsListener = () -> {};
   private ShardState state;
@@ -95,6 +96,7 @@ final class CommandExecutor {
   private boolean overLimit;
   private boolean fromMigration;
   private long publishedBytes;
+  private boolean lastCallMetLimit;
 
   /** Resource usage of a read outside the log. */
   static final class ReadCost {
@@ -119,6 +121,7 @@ final class CommandExecutor {
     this.requiredSlots = new RequiredSlots(state);
     this.locks = new LockChecks(table, state);
     this.redirection = new ScriptRedirection(this, state);
+    this.undoable = new UndoableItems(this, () -> this.state);
     this.fence = MigrationFence.in(state.settings.values());
     this.scripts = new ScriptService(this, state);
     this.context = contextOf(state);
@@ -170,6 +173,10 @@ final class CommandExecutor {
 
   ScriptRedirection redirection() {
     return redirection;
+  }
+
+  UndoableItems undoable() {
+    return undoable;
   }
 
   /** Sets the listener for write calls. */
@@ -291,6 +298,30 @@ final class CommandExecutor {
     return scope.isPlain() && DatabaseArguments.isSelect(argv);
   }
 
+  /**
+   * Notes that the running call fails at a limit which the meter does not enforce. A script that
+   * catches the error may go on.
+   */
+  void noteLimit() {
+    lastCallMetLimit = true;
+  }
+
+  /** Called before each call of a script. */
+  void beginScriptCall() {
+    lastCallMetLimit = false;
+  }
+
+  /** Whether the error of the item's last command is that of a limit which Redis lacks. */
+  boolean failedAtLimit() {
+    return lastCallMetLimit || context.meter().hasRejected();
+  }
+
+  /** Stops counting the growth of the item, which has been undone. */
+  void undone(long earlierLoadedBytes) {
+    loadedBytes = earlierLoadedBytes;
+    context.meter().undone();
+  }
+
   /** Charges the item that has run to its entry. */
   void end() {
     entryUsage.charge(context.meter());
@@ -328,6 +359,7 @@ final class CommandExecutor {
     overLimit = false;
     fromMigration = false;
     publishedBytes = 0;
+    lastCallMetLimit = false;
     random.reseed(randomSeed);
   }
 
@@ -434,6 +466,7 @@ final class CommandExecutor {
     List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
       Command command = findLogged(argv);
+      lastCallMetLimit = false;
       Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
       if (reply == null) {
         reply = command == null ? unknown(argv) : callQueued(replies.size(), command, argv);
@@ -441,6 +474,7 @@ final class CommandExecutor {
       if (context.featureLevel() >= FeatureLevel.DISCARDED_RESULTS) {
         context.meter().chargeDiscarded(reply);
       }
+      undoable.check(reply, /* inTransaction= */ true);
       replies.add(buildsReply ? reply : Reply.NIL);
     }
     return Reply.array(replies);
@@ -582,7 +616,7 @@ final class CommandExecutor {
             new Reply.Error("ERR '" + command.fullName() + "' needs a subcommand");
       };
     } catch (CommandException rejected) {
-      return rejected.reply();
+      return context.meter().replyTo(rejected);
     } catch (WrongTypeException wrongType) {
       return new Reply.Error(String.valueOf(wrongType.getMessage()));
     }
@@ -676,7 +710,7 @@ final class CommandExecutor {
 
   private void written(long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     if (state.archive.isOn() && !(reply instanceof Reply.Error)) {
-      state.archive.written(argv[0], scope.database(), state.index, state.replicatedTimeMillis);
+      state.archive.written(argv[0], scope.database(), state.index, state.replicatedTimeMillis, databases.undoRecord());
     }
     writeCallListener.called(
         timeMillis, randomSeed, argv, reply, listenedBytes() - bytesBeforeWrite);
@@ -690,8 +724,8 @@ final class CommandExecutor {
   }
 
   /**
-   * Whether this replica has run a cluster client's script. That can neither wait for the lock of
-   * an undeclared key nor be undone. Not replicated.
+   * Whether this replica has run a cluster client's script. That cannot wait for the lock of an
+   * undeclared key. Not replicated.
    */
   boolean hasClusterScripts() {
     return hasClusterScripts;
@@ -756,7 +790,7 @@ final class CommandExecutor {
     try {
       return read.function().execute(commandContext, new Arguments(argv));
     } catch (CommandException rejected) {
-      return rejected.reply();
+      return commandContext.meter().replyTo(rejected);
     } catch (WrongTypeException wrongType) {
       return new Reply.Error(String.valueOf(wrongType.getMessage()));
     } finally {
@@ -775,7 +809,7 @@ final class CommandExecutor {
     if (withinScript
         && (scope.isPlain() || !LockChecks.isListing(command))
         && locks.mustWait(scope, command, argv)) {
-      redirection.redirect();
+      redirection.beforeLockedKey();
       // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.
       return new Reply.Elsewhere(Databases.anchorSlot(scope.database()));
     }
@@ -851,7 +885,7 @@ final class CommandExecutor {
     meter.destination().limitOrigin(maxReplyBytes);
     Reply reply =
         command.runsScript() && redirection.isPossible()
-            ? redirection.run(() -> executeMeteredRead(command, read, readContext, argv))
+            ? redirection.read(() -> executeMeteredRead(command, read, readContext, argv))
             : executeMeteredRead(command, read, readContext, argv);
     lastRead.replyBytes = meter.usedReplyBytes();
     lastRead.copiedBytes = meter.copiedReplyBytes();

@@ -51,7 +51,7 @@ final class DirectCalls {
             default -> RedisErrors.notForShard(command.fullName());
           };
     } catch (CommandException rejected) {
-      reply = rejected.reply();
+      reply = meter.replyTo(rejected);
     } catch (WrongTypeException wrongType) {
       reply = new Reply.Error(String.valueOf(wrongType.getMessage()));
     }

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.apply;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
+import io.flotilla.statemachine.command.ReadContext;
 import io.flotilla.statemachine.command.ReplyDestination;
 import io.flotilla.statemachine.command.ScriptRunner;
 import io.flotilla.statemachine.reply.Reply;
@@ -21,7 +22,8 @@ import org.jspecify.annotations.Nullable;
  * <p>The interpreter charges a {@link Budget} that starts with what the item has left. The two are
  * reconciled around each command, so instructions and commands share one limit on work. The Lua
  * heap, the published messages and the running command's reply share the limit on reply bytes. A
- * command that exceeds either limit aborts the script, even within {@code pcall}.
+ * command that exceeds either limit, or from feature level 7 on any other, aborts the script, even
+ * within {@code pcall}.
  */
 final class MeteredScript implements ScriptBudget {
   /** Maximum Lua heap size, regardless of free memory. Filling it takes about a second. */
@@ -41,6 +43,7 @@ final class MeteredScript implements ScriptBudget {
   /** The heap that returning an element takes. A Lua string or table takes more than twice this. */
   private static final int RETURNED_ELEMENT_BYTES = 32;
 
+  private final ReadContext context;
   private final Meter meter;
   private final Budget budget;
   private final boolean heapIsCapped;
@@ -59,7 +62,8 @@ final class MeteredScript implements ScriptBudget {
   private long readElements;
 
   MeteredScript(ScriptRunner.Call call) {
-    meter = call.context().meter();
+    context = call.context();
+    meter = context.meter();
     meter.worked(START_STEPS);
     argumentBytes = bytesOf(call.keys()) + bytesOf(call.arguments());
     checksCopies =
@@ -97,9 +101,10 @@ final class MeteredScript implements ScriptBudget {
     if (isReplyTooLarge(meter, reply)) {
       // The command had no effect, and the heap may have been mostly garbage.
       budget.collect();
+      meter.retry();
       reply = runAndReconcile(command, run);
     }
-    if (reply instanceof Reply.Error error && isLimitError(meter, error)) {
+    if (reply instanceof Reply.Error error && isLimitError(context, error)) {
       if (error.equals(ReplyDestination.SCRIPT_HEAP_FULL)) {
         throw budget.outOfMemory();
       }
@@ -114,9 +119,12 @@ final class MeteredScript implements ScriptBudget {
   }
 
   /** Whether the reply reports an exceeded limit that aborts the script. */
-  static boolean isLimitError(Meter meter, Reply reply) {
+  static boolean isLimitError(ReadContext context, Reply reply) {
+    Meter meter = context.meter();
     return reply instanceof Reply.Error
-        && (reply.equals(meter.tooMuchWork()) || isReplyTooLarge(meter, reply));
+        && (reply.equals(meter.tooMuchWork())
+            || isReplyTooLarge(meter, reply)
+            || (meter.hasRejected() && context.featureLevel() >= FeatureLevel.WHOLE_REQUESTS));
   }
 
   private static boolean isReplyTooLarge(Meter meter, Reply reply) {

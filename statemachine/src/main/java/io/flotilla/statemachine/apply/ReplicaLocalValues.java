@@ -163,7 +163,7 @@ final class ReplicaLocalValues {
       return reply;
     }
     Queue<Reply> recorded = isFirstItem ? replies.get(keyId(context.keyspace(), argv[2])) : null;
-    return recorded == null || recorded.isEmpty() ? NO_ACCESS_STATS : recorded.remove();
+    return recorded == null || recorded.isEmpty() ? missing(NO_ACCESS_STATS) : recorded.remove();
   }
 
   /** The node whose current subscriptions a script reads; null while an entry is applied. */
@@ -211,6 +211,12 @@ final class ReplicaLocalValues {
           executor.observer().nodeReply(command, plain, argv), ScriptCalls.NOT_ALLOWED);
     }
     Queue<Reply> recorded = replies.get(callId(context.hash(), plain, argv));
-    return recorded == null || recorded.isEmpty() ? NO_REPLY : recorded.element();
+    return recorded == null || recorded.isEmpty() ? missing(NO_REPLY) : recorded.element();
+  }
+
+  /** Returns this error, for a call that fails because the entry lacks its reply. */
+  Reply missing(Reply error) {
+    executor.noteLimit();
+    return error;
   }
 }

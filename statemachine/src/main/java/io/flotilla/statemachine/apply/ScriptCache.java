@@ -6,6 +6,8 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
 import java.util.SequencedMap;
 import java.util.Set;
 import java.util.TreeSet;
@@ -171,6 +173,25 @@ final class ScriptCache implements SnapshotHeaderSection {
   /** The approximate memory of all sources and code. */
   long memoryBytes() {
     return bytes + codeBytes + scripts.size() * Script.OVERHEAD_BYTES + local.memoryBytes();
+  }
+
+  /** Returns the action that restores the current scripts and their order. */
+  Runnable saveForUndo() {
+    Map<String, Script> savedScripts = new LinkedHashMap<>(scripts);
+    Map<String, Script.Compiled> savedCode = new LinkedHashMap<>(cache);
+    List<String> savedLoaded = List.copyOf(loaded);
+    long savedLoadedBytes = loadedBytes;
+    long savedBytes = bytes;
+    long savedCodeBytes = codeBytes;
+    return () -> {
+      clear();
+      scripts.putAll(savedScripts);
+      cache.putAll(savedCode);
+      loaded.addAll(savedLoaded);
+      loadedBytes = savedLoadedBytes;
+      bytes = savedBytes;
+      codeBytes = savedCodeBytes;
+    };
   }
 
   /** Removes all scripts. */

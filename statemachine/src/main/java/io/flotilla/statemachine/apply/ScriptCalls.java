@@ -89,6 +89,7 @@ final class ScriptCalls implements Host {
 
   @Override
   public Reply call(byte[][] argv) {
+    executor.beginScriptCall();
     budget.chargeSteps(scriptBudget.callSteps());
     Command command = executor.find(argv);
     Denial denial =
@@ -217,13 +218,12 @@ final class ScriptCalls implements Host {
   }
 
   /**
-   * Notifies the observer before the charge can abort the script, because the command's writes
-   * persist.
+   * Notifies the observer before the charge can abort the script, because the command has run.
    */
   private Reply run(Command command, byte[][] argv) {
     Reply reply = executor.callFromScript(context, command, argv);
     if (!(reply instanceof Reply.Elsewhere)
-        && !MeteredScript.isLimitError(context.meter(), reply)) {
+        && !MeteredScript.isLimitError(context, reply)) {
       called(command, argv, reply);
     }
     return reply;

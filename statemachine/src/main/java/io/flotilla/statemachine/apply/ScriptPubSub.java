@@ -109,7 +109,7 @@ final class ScriptPubSub {
           node == null
               ? logged().patternCount()
               : node.subscribedNames(isPlain(), Kind.PATTERN).size();
-      return patterns < 0 ? NOT_COUNTED : Reply.integer(patterns);
+      return patterns < 0 ? executor.localValues().missing(NOT_COUNTED) : Reply.integer(patterns);
     }
     if (call.context().featureLevel() < FeatureLevel.SHARED_SUBSCRIPTIONS) {
       return null;
@@ -146,7 +146,7 @@ final class ScriptPubSub {
     Listing listing = logged().of(kind);
     return listing.coverage() == SubscriberCounts.Coverage.ALL
         ? matching(listing.subscribers().keySet(), argv)
-        : NOT_LISTED;
+        : executor.localValues().missing(NOT_LISTED);
   }
 
   private Reply matching(Collection<String> names, byte[][] argv) {
@@ -177,7 +177,7 @@ final class ScriptPubSub {
     for (int i = 2; i < argv.length; i++) {
       Reply subscribers = subscribers(kind, argv[i]);
       if (subscribers == null) {
-        return NOT_COUNTED;
+        return executor.localValues().missing(NOT_COUNTED);
       }
       counts.add(Reply.bulk(argv[i]));
       counts.add(subscribers);

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.apply;
 
+import io.flotilla.statemachine.apply.UndoableItems.Undo;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Command;
@@ -8,7 +9,6 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
-import io.flotilla.statemachine.keyspace.UndoRecord;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -20,13 +20,12 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Returns a plain client's script to its node when it reaches a key that another shard has, or that
- * a transaction has locked. The whole item is undone, and the node runs it again across shards. The
- * same happens just before the item would be too large to undo, because it may still reach such a
- * key.
+ * a transaction has locked. The whole item is undone, and the node runs it again across shards. At
+ * feature level 6, the same happens just before the item would exceed its {@link UndoLimit}.
  *
  * <p>Confined to the shard loop.
  */
-final class ScriptRedirection implements UndoRecord.Limit {
+final class ScriptRedirection {
   private static final String NOT_UNDONE =
       "ERR Script attempted to access a key on another shard after more changes than the free"
           + " memory (-Xmx) can undo. Pass that key in KEYS";
@@ -39,18 +38,14 @@ final class ScriptRedirection implements UndoRecord.Limit {
       "ERR Script attempted to access a key that is on another shard or locked, after a flush that"
           + " cannot be undone. Send the flush separately";
 
-  /** Ends the item. It passes through scripts, even within {@code pcall}. */
-  private static final class Redirected extends RuntimeException {
-    private static final long serialVersionUID = 1;
-
-    Redirected() {
-      super(null, null, false, false);
-    }
-  }
+  private static final String LOCKED =
+      "TRYAGAIN Script attempted to access a key that a request across shards has locked; it had no"
+          + " effect";
 
   private final CommandExecutor executor;
   private ShardState state;
   private boolean active;
+  private boolean reading;
 
   /** See {@link BatchItem.Forwarded#exceedsCoordinator}. */
   private boolean exceedsCoordinator;
@@ -85,58 +80,43 @@ final class ScriptRedirection implements UndoRecord.Limit {
             || !executor.locks().isEmpty());
   }
 
-  /**
-   * Runs an item or a read with scripts, and may return {@link Reply.NoReply#NEEDS_COORDINATOR}.
-   */
+  /** Runs an item with scripts, which may throw {@link Undo} if its changes are recorded. */
   Reply run(Supplier<Reply> item) {
-    UndoRecord record = state.databases().undoRecord();
-    record.begin(this);
     active = true;
     try {
       return item.get();
-    } catch (Redirected redirected) {
-      state.databases().undo();
-      executor.observer().undone();
-      executor.changes().undone();
-      return Reply.NoReply.NEEDS_COORDINATOR;
     } finally {
       active = false;
       current = null;
       whyNotUndone = NOT_UNDONE;
-      record.drop();
     }
   }
 
-  @Override
-  public void beforeCopying() {
-    executor.meter().copiesOnWrite();
-  }
-
-  /** If large values do not fit a second time, the meter bounds the memory of their changes. */
-  @Override
-  public void grown(long ownBytes, long sharedBytes) {
-    Meter meter = executor.meter();
-    long leftBytes = meter.limits().replyBytes() - ownBytes;
-    if (sharedBytes > leftBytes) {
-      meter.onDisplacedBytesAbove(leftBytes, this::onRecordFull);
-      if (meter.displacedBytes() > leftBytes) {
-        onRecordFull();
-      }
+  /** Runs a read with scripts, and may return {@link Reply.NoReply#NEEDS_COORDINATOR}. */
+  Reply read(Supplier<Reply> read) {
+    reading = true;
+    try {
+      return run(read);
+    } catch (Undo redirected) {
+      executor.observer().undone();
+      return Reply.NoReply.NEEDS_COORDINATOR;
+    } finally {
+      reading = false;
     }
   }
 
-  private void onRecordFull() {
-    UndoRecord record = state.databases().undoRecord();
+  /** Redirects the item if it may still need that, before its record is dropped. */
+  void beforeRecordEnds() {
     BatchItem item = current;
-    executor.meter().onDisplacedBytesAbove(Long.MAX_VALUE, () -> {});
     if (item != null
-        && record.isRecording()
-        && state.featureLevel >= FeatureLevel.EARLY_REDIRECTION
         && !exceedsCoordinator
         && mayLeaveShard(item, executor.scope().database() == Databases.FIRST)) {
-      throw new Redirected();
+      throw redirected();
     }
-    record.drop();
+  }
+
+  private static Undo redirected() {
+    return new Undo(Reply.NoReply.NEEDS_COORDINATOR);
   }
 
   /** Called when a logged item starts. */
@@ -146,16 +126,19 @@ final class ScriptRedirection implements UndoRecord.Limit {
     }
   }
 
-  /** Redirects the item before a flush, which cannot be undone. */
+  /** Redirects the item before a flush, which below feature level 7 cannot be undone. */
   void beforeCommand(Command command) {
     BatchItem item = current;
-    if (item == null || !command.writes() || !state.databases().undoRecord().isRecording()) {
+    if (item == null
+        || !command.writes()
+        || state.featureLevel >= FeatureLevel.WHOLE_REQUESTS
+        || !state.databases().undoRecord().isRecording()) {
       return;
     }
     boolean flushes = command.coverage().hasUnnamedKeys();
     if (flushes
         && mayLeaveShard(item, command.coverage().includesDatabase0(executor.scope().database()))) {
-      throw new Redirected();
+      throw redirected();
     }
     if (flushes || command.coverage() == Coverage.NAMED_DATABASES) {
       whyNotUndone = flushes ? AFTER_FLUSH : AFTER_SWAP;
@@ -212,9 +195,18 @@ final class ScriptRedirection implements UndoRecord.Limit {
   /** Ends the script, whose call this shard cannot run. Does nothing outside {@link #run}. */
   void redirect() {
     if (active) {
-      throw state.databases().undoRecord().isRecording()
-          ? new Redirected()
+      throw reading || state.databases().undoRecord().isRecording()
+          ? redirected()
           : new ScriptAborted(whyNotUndone);
+    }
+  }
+
+  /** Ends the script, whose call needs a locked key. Only a plain client's can run again. */
+  void beforeLockedKey() {
+    redirect();
+    if (state.featureLevel >= FeatureLevel.WHOLE_REQUESTS) {
+      executor.noteLimit();
+      throw new ScriptAborted(LOCKED);
     }
   }
 

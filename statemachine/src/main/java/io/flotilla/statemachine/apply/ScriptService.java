@@ -34,7 +34,7 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p><b>Limits.</b> A script is aborted when it exhausts its steps or bytes, at the same point on
- * each replica. Its earlier writes persist, as after any script error. It cannot be killed
+ * each replica. {@link UndoableItems} then reverts its writes. It cannot be killed
  * externally, since replicas would stop at different points.
  */
 final class ScriptService implements ScriptRunner {
@@ -68,6 +68,7 @@ final class ScriptService implements ScriptRunner {
   @Override
   public Reply load(ReadContext context, byte[] text) {
     Script script = findOrCreate(context, text);
+    context.databases().undoRecord().saveOnce(cache, cache::saveForUndo);
     cache.use(script, compiled(context, script));
     if (context.featureLevel() >= FeatureLevel.SHARED_SCRIPTS) {
       cache.markLoaded(script);
@@ -91,7 +92,7 @@ final class ScriptService implements ScriptRunner {
     if (isMetered(context)) {
       byte[] lua = Shebang.strip(script.text());
       if (cache.find(script.sha1()) == null && Compiler.isTooLong(lua)) {
-        throw new CommandException("ERR " + Compiler.TEXT_TOO_LONG);
+        throw CommandException.ofLimit(new Reply.Error("ERR " + Compiler.TEXT_TOO_LONG));
       }
       context.meter().scratch(Compiler.workingBytes(lua));
     }
@@ -115,7 +116,8 @@ final class ScriptService implements ScriptRunner {
   }
 
   @Override
-  public void flush() {
+  public void flush(ReadContext context) {
+    context.databases().undoRecord().saveOnce(cache, cache::saveForUndo);
     cache.clear();
   }
 

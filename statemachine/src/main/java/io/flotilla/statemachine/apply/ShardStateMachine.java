@@ -28,6 +28,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
+import io.flotilla.statemachine.snapshot.ChunkQueue;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import io.flotilla.statemachine.snapshot.KeyForwarder;
 import io.flotilla.statemachine.transactions.StepCodec;
@@ -423,10 +424,7 @@ public final class ShardStateMachine {
     if (item instanceof BatchItem.Transaction transaction) {
       executor.begin(
           item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ true, randomSeed);
-      Reply reply =
-          executor.redirection().isPossible() && hasScript(transaction)
-              ? runUndoably(() -> executor.call(transaction))
-              : executor.call(transaction);
+      Reply reply = executor.undoable().run(transaction, moves);
       executor.end();
       return reply;
     }
@@ -435,32 +433,10 @@ public final class ShardStateMachine {
     }
     executor.begin(
         item.caller(), scope, keepsReply, maxReplyBytes, /* transaction= */ false, randomSeed);
-    Reply reply =
-        command != null && command.runsScript() && executor.redirection().isPossible()
-            ? runUndoably(() -> executor.call(command, single))
-            : executor.call(command, single);
+    Reply reply = executor.undoable().run(command, single, moves);
     executor.end();
     if (reply instanceof Reply.Waits) {
       blocking.add(new Waiter.Name(state.index, position), executor.blockingCondition(), scope);
-    }
-    return reply;
-  }
-
-  private boolean hasScript(BatchItem.Transaction transaction) {
-    for (byte[][] argv : transaction.commands()) {
-      Command command = executor.find(argv);
-      if (command != null && command.runsScript()) {
-        return true;
-      }
-    }
-    return false;
-  }
-
-  private Reply runUndoably(Supplier<Reply> item) {
-    int exportedWrites = moves.pendingWrites();
-    Reply reply = executor.redirection().run(item);
-    if (reply == Reply.NoReply.NEEDS_COORDINATOR) {
-      moves.discardWritesAfter(exportedWrites);
     }
     return reply;
   }
@@ -670,6 +646,12 @@ public final class ShardStateMachine {
   /** The keyspace notification settings as of the last entry. */
   public NotificationConfig notificationConfig() {
     return state.settings.at(state.featureLevel).notifications();
+  }
+
+  /** Sets the factory of the queues for slot exports, and for undo records that outgrow memory. */
+  public void setChunkQueues(Supplier<ChunkQueue> queues) {
+    moves.setExportQueues(queues);
+    executor.undoable().setQueues(queues);
   }
 
   /** Sets the listener for write calls. */

@@ -313,7 +313,7 @@ public final class SlotMoves {
   }
 
   /** Sets the factory of the queues in which later exports buffer keys. */
-  public void setExportQueues(Supplier<ChunkQueue> queues) {
+  void setExportQueues(Supplier<ChunkQueue> queues) {
     exportQueues = queues;
   }
 

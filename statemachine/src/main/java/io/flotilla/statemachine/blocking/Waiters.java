@@ -215,6 +215,12 @@ public final class Waiters {
     return hasReady() && ready.stream().anyMatch(queuesByKey::containsKey);
   }
 
+  /** Forgets the ready keys, whose changes have been undone. */
+  public void clearReady() {
+    ready.clear();
+    isReady.clear();
+  }
+
   /** Removes and returns the oldest ready key, or null if there is none. */
   public @Nullable DatabaseKey nextReady() {
     DatabaseKey key = ready.poll();

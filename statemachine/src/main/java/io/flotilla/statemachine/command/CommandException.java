@@ -10,6 +10,7 @@ public final class CommandException extends RuntimeException {
   private static final long serialVersionUID = 1;
 
   private final transient Reply.Error reply;
+  private final boolean isLimit;
 
   /** Aborts a command with this Redis error text, which starts with the error code. */
   public CommandException(String errorText) {
@@ -18,8 +19,22 @@ public final class CommandException extends RuntimeException {
 
   /** Aborts a command with this error. */
   public CommandException(Reply.Error reply) {
+    this(reply, false);
+  }
+
+  private CommandException(Reply.Error reply, boolean isLimit) {
     super(reply.text(), null, false, false);
     this.reply = reply;
+    this.isLimit = isLimit;
+  }
+
+  /** Aborts a command at a limit that Redis lacks, which also stops its script or transaction. */
+  public static CommandException ofLimit(Reply.Error reply) {
+    return new CommandException(reply, true);
+  }
+
+  boolean isLimit() {
+    return isLimit;
   }
 
   /** The error reply for the client. */

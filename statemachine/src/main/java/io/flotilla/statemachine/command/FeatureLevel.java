@@ -284,6 +284,12 @@ public final class FeatureLevel {
   /** From this level on, a NaN in a script can be positive. */
   public static final int SIGNED_NANS = 7;
 
+  /** From this level on, a script or a transaction that exceeds a limit is undone. */
+  public static final int WHOLE_REQUESTS = 7;
+
+  /** From this level on, measuring a script's memory keeps the values that a call is passing. */
+  public static final int SAFE_LUA_MEASUREMENT = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

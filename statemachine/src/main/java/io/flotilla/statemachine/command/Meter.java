@@ -2,6 +2,8 @@ package io.flotilla.statemachine.command;
 
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Enforces the limits of one item (a command, a script or a transaction) on stored bytes, reply
@@ -86,6 +88,7 @@ public final class Meter {
   private long storedBytes;
   private long thresholdBytes = Long.MAX_VALUE;
   private Runnable thresholdListener = () -> {};
+  private @Nullable LongConsumer storeListener;
 
   // Per command.
   private long commandStartSteps;
@@ -207,6 +210,11 @@ public final class Meter {
     checkThreshold();
   }
 
+  /** Reports the bytes that the item stores, those of a large write before it runs. */
+  public void onStore(LongConsumer listener) {
+    storeListener = listener;
+  }
+
   /** Runs the listener once, before {@link #displacedBytes} exceeds the threshold. */
   public void onDisplacedBytesAbove(long threshold, Runnable listener) {
     thresholdBytes = threshold;
@@ -224,6 +232,9 @@ public final class Meter {
 
   private void countStored(long bytes) {
     storedBytes = Math.min(storedBytes + Math.clamp(bytes, 0, MAX_AMOUNT), MAX_AMOUNT);
+    if (storeListener != null && bytes > 0) {
+      storeListener.accept(bytes);
+    }
     checkThreshold();
   }
 
@@ -278,6 +289,7 @@ public final class Meter {
     copyingSteps = 0;
     storedBytes = 0;
     thresholdBytes = Long.MAX_VALUE;
+    storeListener = null;
     scriptHeapBytes = 0;
     resetCommand();
   }
@@ -352,6 +364,22 @@ public final class Meter {
   public void discarded(long bytes) {
     discardedBytes = Math.max(discardedBytes, bytes);
     rejected = true;
+  }
+
+  /** Returns the reply of a command that has thrown, and notes whether it met a limit. */
+  public Reply.Error replyTo(CommandException failure) {
+    rejected |= failure.isLimit();
+    return failure.reply();
+  }
+
+  /** Called before a script repeats the command that was rejected, with more memory. */
+  public void retry() {
+    rejected = false;
+  }
+
+  /** Called when the item has been undone, so that it has stored nothing. */
+  public void undone() {
+    grownBytes = 0;
   }
 
   /** Whether a command or script of the item has failed because of a limit. */

@@ -129,7 +129,7 @@ public final class RandomSample {
 
   private static void checkRepeated(long count) {
     if (count > MAX_REPEATED) {
-      throw new CommandException(new Reply.Error("ERR value is out of range"));
+      throw CommandException.ofLimit(new Reply.Error("ERR value is out of range"));
     }
   }
 }

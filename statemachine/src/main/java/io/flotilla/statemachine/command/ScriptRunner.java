@@ -33,5 +33,5 @@ public interface ScriptRunner {
   byte @Nullable [] source(ReadContext context, byte[] sha1);
 
   /** Removes all cached scripts. */
-  void flush();
+  void flush(ReadContext context);
 }

@@ -88,7 +88,7 @@ public final class WriteContext extends ReadContext {
   public void pad(long bytes) {
     padding += Math.max(0, bytes);
     if (padding > maxStringLength()) {
-      throw new CommandException(RedisErrors.STRING_TOO_LONG);
+      throw CommandException.ofLimit(RedisErrors.STRING_TOO_LONG);
     }
   }
 

@@ -27,14 +27,16 @@ public final class CopiedBlocks {
     this.source = source;
   }
 
-  /** Copies the blocks from {@code from} to {@code to}, exclusive, that have no copy yet. */
-  public void copy(int from, int to) {
+  /** Copies the blocks from {@code from} to {@code to}, exclusive, that have no copy yet. Returns the memory of the new copies. */
+  public long copy(int from, int to) {
+    long before = footprint();
     for (int offset = blockOffset(from); offset < to && from < to; offset += BLOCK_BYTES) {
       if (offset != lastOffset) {
         byOffset.computeIfAbsent(offset, source::apply);
         lastOffset = offset;
       }
     }
+    return footprint() - before;
   }
 
   /** Visits each block with its offset. */
@@ -50,7 +52,7 @@ public final class CopiedBlocks {
   }
 
   /** Overwrites a range of the array, which was read at this offset, with the copies. */
-  void applyTo(byte[] range, int from) {
+  public void applyTo(byte[] range, int from) {
     overlapping(from, range.length)
         .forEach((offset, block) -> copyOverlap(block, offset, range, from));
   }

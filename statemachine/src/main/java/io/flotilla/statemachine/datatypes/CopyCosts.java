@@ -25,12 +25,13 @@ public final class CopyCosts {
 
   /** The memory that it takes before any write. */
   public static long initialBytes(Value value) {
-    long bytes = value.footprint();
-    if (!isShared(value)) {
-      return bytes;
-    }
+    return isShared(value) ? UNSHARED_BYTES + rootBytes(value) : value.footprint();
+  }
+
+  /** The memory that the copy of a {@linkplain #isShared shared} value does not share. */
+  public static long rootBytes(Value value) {
     long groups = value instanceof StreamValue stream ? stream.groups().size() : 0;
-    return UNSHARED_BYTES + bytes / ROOT_FRACTION + groups * GROUP_BYTES;
+    return value.footprint() / ROOT_FRACTION + groups * GROUP_BYTES;
   }
 
   /** The memory that it takes once every part of the value has changed. */

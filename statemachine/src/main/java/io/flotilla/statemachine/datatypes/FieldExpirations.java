@@ -3,6 +3,8 @@ package io.flotilla.statemachine.datatypes;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Expiration times of a hash's fields in Unix milliseconds, stored as a sorted set of field names
@@ -106,5 +108,10 @@ final class FieldExpirations {
 
   FieldExpirations copy() {
     return new FieldExpirations(byExpiry.copy(), nameBytes);
+  }
+
+  /** See {@link Value#reportCopies}. */
+  void reportCopies(@Nullable LongConsumer listener) {
+    byExpiry.reportCopies(listener);
   }
 }

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.SipHash;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -493,6 +494,16 @@ public final class HashValue implements Value {
     HashValue copy = new HashValue(hash, small != null ? small.copy(null) : large().copy());
     copy.expiringFields = expiringFields == null ? null : expiringFields.copy();
     return copy;
+  }
+
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    if (form instanceof HashedRecords records) {
+      records.reportCopies(listener);
+    }
+    if (expiringFields != null) {
+      expiringFields.reportCopies(listener);
+    }
   }
 
   @Override

@@ -7,6 +7,7 @@ import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -500,6 +501,11 @@ final class HashedRecords {
   HashedRecords copy() {
     sortAll();
     return new HashedRecords(hash, payloadBytes, leaves.copy());
+  }
+
+  /** See {@link Value#reportCopies}. */
+  void reportCopies(@Nullable LongConsumer listener) {
+    leaves.reportCopies(listener);
   }
 
   /** The bytes of the records, counted up to this limit. */

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 import java.util.function.ToIntFunction;
 import org.jspecify.annotations.Nullable;
@@ -49,6 +50,9 @@ final class LeafSequence {
   /** Overhead of the root and the first branch. */
   private static final int OVERHEAD_BYTES = 256;
 
+  /** A reference, a count and a key. */
+  private static final int BRANCH_BYTES_PER_LEAF = 20;
+
   private static final int LEAF_BITS = 10;
   private static final int LEAF_MASK = (1 << LEAF_BITS) - 1;
 
@@ -62,6 +66,8 @@ final class LeafSequence {
 
   /** Total size of the shared leaves that were copied or removed. Not replicated state. */
   private long unsharedBytes;
+
+  private @Nullable LongConsumer copyListener;
 
   /** Creates an empty sequence. */
   LeafSequence() {
@@ -345,6 +351,7 @@ final class LeafSequence {
     Leaf leaf = branch.at(position & LEAF_MASK);
     if (leaf.owner != owner) {
       unsharedBytes += leaf.footprint();
+      reportCopy(leaf.footprint());
       leaf = leaf.copy(owner);
       branch.leaves[position & LEAF_MASK] = leaf;
     }
@@ -354,9 +361,21 @@ final class LeafSequence {
   @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   private Branch writableBranch(int index) {
     if (branches[index].owner != owner) {
+      reportCopy((long) BRANCH_BYTES_PER_LEAF * branches[index].size);
       branches[index] = new Branch(owner, branches[index]);
     }
     return branches[index];
+  }
+
+  /** See {@link Value#reportCopies}. */
+  void reportCopies(@Nullable LongConsumer listener) {
+    copyListener = listener;
+  }
+
+  private void reportCopy(long bytes) {
+    if (copyListener != null) {
+      copyListener.accept(bytes);
+    }
   }
 
   /** Releases a leaf's free space, unless that would duplicate a shared element of any size. */

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.datatypes;
 
 import java.util.Arrays;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import java.util.function.LongPredicate;
 import org.jspecify.annotations.Nullable;
 
@@ -666,6 +667,13 @@ public final class ListValue implements Value {
     return small != null
         ? new ListValue(small.copy(null), null)
         : new ListValue(null, large().copy());
+  }
+
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    if (large != null) {
+      large.reportCopies(listener);
+    }
   }
 
   @Override

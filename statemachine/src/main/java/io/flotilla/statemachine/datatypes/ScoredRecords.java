@@ -4,6 +4,8 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Members of a large sorted set ordered by (score, member). Serves rank and range queries.
@@ -271,6 +273,11 @@ final class ScoredRecords {
 
   ScoredRecords copy() {
     return new ScoredRecords(leaves.copy());
+  }
+
+  /** See {@link Value#reportCopies}. */
+  void reportCopies(@Nullable LongConsumer listener) {
+    leaves.reportCopies(listener);
   }
 
   /** The bytes of the records, counted up to this limit. */

@@ -5,6 +5,7 @@ import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.Objects;
 import java.util.function.Consumer;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -394,6 +395,13 @@ public final class SetValue implements Value {
         integers != null ? integers.copy() : null,
         small != null ? small.copy(null) : null,
         large != null ? large.copy() : null);
+  }
+
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    if (large != null) {
+      large.reportCopies(listener);
+    }
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.SipHash;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -496,6 +497,16 @@ public final class SortedSetValue implements Value {
         small != null ? small.copy(null) : null,
         scores != null ? scores.copy() : null,
         order != null ? order.copy() : null);
+  }
+
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    if (scores != null) {
+      scores.reportCopies(listener);
+    }
+    if (order != null) {
+      order.reportCopies(listener);
+    }
   }
 
   @Override

@@ -6,6 +6,7 @@ import java.util.Arrays;
 import java.util.Collection;
 import java.util.OptionalLong;
 import java.util.TreeMap;
+import java.util.function.LongConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -595,6 +596,14 @@ public final class StreamValue implements Value {
     groups.forEach((name, group) -> copy.groups.put(name, group.copy(copy.groupTotals)));
     copy.producers = producers == null ? null : producers.copy();
     return copy;
+  }
+
+  /** The pending entries of a group stand for those of its consumers too. */
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    blocks.reportCopies(listener);
+    LongConsumer twice = listener == null ? null : bytes -> listener.accept(2 * bytes);
+    groups.values().forEach(group -> group.records().leaves().reportCopies(twice));
   }
 
   @Override

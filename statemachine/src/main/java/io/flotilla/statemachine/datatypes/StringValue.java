@@ -6,6 +6,7 @@ import io.flotilla.statemachine.bytes.PagedBuffer;
 import io.flotilla.statemachine.bytes.PagedBytes;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -261,7 +262,7 @@ public final class StringValue implements Value {
 
   private void beforeOverwriting(int from, int to) {
     if (checkpoint != null) {
-      checkpoint.blocks.copy(from, Math.min(to, checkpoint.savedLength));
+      checkpoint.onCopy.accept(checkpoint.blocks.copy(from, Math.min(to, checkpoint.savedLength)));
     }
   }
 
@@ -382,11 +383,11 @@ public final class StringValue implements Value {
   }
 
   @Override
-  public Checkpoint checkpoint() {
+  public Checkpoint checkpoint(LongConsumer onCopy) {
     if (!changedInPlace || length <= CopiedBlocks.BLOCK_BYTES || drafted != null) {
-      return Value.super.checkpoint();
+      return Value.super.checkpoint(onCopy);
     }
-    checkpoint = new SavedBlocks();
+    checkpoint = new SavedBlocks(onCopy);
     return checkpoint;
   }
 
@@ -394,6 +395,19 @@ public final class StringValue implements Value {
     final int savedLength = length;
     final CopiedBlocks blocks =
         new CopiedBlocks(at -> range(at, Math.min(at + CopiedBlocks.BLOCK_BYTES, savedLength)));
+    final LongConsumer onCopy;
+
+    SavedBlocks(LongConsumer onCopy) {
+      this.onCopy = onCopy;
+    }
+
+    @Override
+    public Value earlier() {
+      StringValue view = new StringValue(array, savedLength, true);
+      view.paged = paged;
+      view.drafted = blocks;
+      return view;
+    }
 
     @Override
     public Value rollBack() {

@@ -1,5 +1,8 @@
 package io.flotilla.statemachine.datatypes;
 
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
+
 /**
  * Value of a key: one of Redis's data types as a plain data structure.
  *
@@ -30,11 +33,20 @@ public sealed interface Value
     return copy();
   }
 
-  /** Saves the current content. A value has at most one checkpoint at a time. */
-  default Checkpoint checkpoint() {
-    Value saved = copy();
-    return () -> saved;
+  /**
+   * Saves the current content. A value has at most one checkpoint at a time.
+   *
+   * @param onCopy receives the size of each part that a write copies for the checkpoint, which
+   *     differs between replicas. It may end the checkpoint
+   */
+  default Checkpoint checkpoint(LongConsumer onCopy) {
+    Checkpoint saved = new Checkpoint.OfCopy(this, copy());
+    reportCopies(onCopy);
+    return saved;
   }
+
+  /** Sets the listener for the sizes of the shared parts that writes copy; null for none. */
+  default void reportCopies(@Nullable LongConsumer listener) {}
 
   /**
    * The bytes that writes to this object have copied from the shared pages of a filter or sketch,

@@ -4,6 +4,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.expiry.Expirable;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
@@ -86,6 +87,7 @@ public final class Databases {
   /** Ends a logged command: the values that it looked up must no longer be modified. */
   public void endCommand() {
     shared.copies.endCommand();
+    shared.undo.endCommand();
   }
 
   /** Ends a log entry: the long strings that it stored move to pages. */
@@ -175,7 +177,8 @@ public final class Databases {
     if (one == other) {
       return 0;
     }
-    shared.undo.drop();
+    shared.undo.beforeReplacing();
+    shared.undo.saveOnce(this, this::saveOrder);
     Collections.swap(Arrays.asList(keyspaces), one, other);
     keyspaces[one].replaceDatabase(one);
     keyspaces[other].replaceDatabase(other);
@@ -190,20 +193,40 @@ public final class Databases {
     return listener == null ? 0 : listener.replaced(one) + listener.replaced(other);
   }
 
-  /** The record for {@link #undo}. A flush or a swap drops it. */
+  /** Returns the action that undoes all later swaps. */
+  private Runnable saveOrder() {
+    Keyspace[] order = keyspaces.clone();
+    long[] replacements = Arrays.stream(order).mapToLong(Keyspace::lastReplacement).toArray();
+    return () -> {
+      for (int number = 0; number < COUNT; number++) {
+        keyspaces[number] = order[number];
+        order[number].replaceDatabase(number);
+        order[number].lastReplacement(replacements[number]);
+      }
+    };
+  }
+
+  /** The record for {@link #undo}. */
   public UndoRecord undoRecord() {
     return shared.undo;
   }
 
-  /** Reverts the recorded changes without events, and without aborting a WATCH. */
+  /**
+   * Reverts the recorded changes without events, and without aborting a WATCH.
+   *
+   * @throws UncheckedIOException if the saved keys that left the heap are lost
+   */
   public void undo() {
     KeyspaceEventListener events = shared.events;
+    WriteListener writeListener = shared.writeListener;
     boolean exactWatch = shared.exactWatch;
     endCommand();
     shared.events = KeyspaceEventListener.NO_OP;
+    shared.writeListener = null;
     shared.exactWatch = false; // no tombstones
     shared.undo.restore();
     shared.events = events;
+    shared.writeListener = writeListener;
     shared.exactWatch = exactWatch;
   }
 

@@ -668,7 +668,7 @@ public final class Keyspace {
    * Removes all keys in the slots that match the predicate. Running walks retain what they need.
    */
   public void clear(java.util.function.IntPredicate slots) {
-    shared.undo.drop();
+    shared.undo.beforeReplacing();
     WriteListener listener = shared.writeListener;
     boolean listsKeys = listener != null && listener.flushing(this);
     boolean addsTombstones = shared.exactWatch && keys <= Tombstones.MAX_FLUSHED_KEYS;
@@ -702,7 +702,7 @@ public final class Keyspace {
     reportVacated();
   }
 
-  private static void forEachEntry(SlotTable table, Consumer<KeyEntry> action) {
+  static void forEachEntry(SlotTable table, Consumer<KeyEntry> action) {
     for (KeyRange range = table.first(); range != null; range = table.after(range)) {
       for (int index = 0; index < range.size; index++) {
         action.accept(range.at(index));
@@ -711,9 +711,10 @@ public final class Keyspace {
   }
 
   private void clearSlot(int slot) {
+    shared.undo.beforeFlushing(this, table(slot));
     count(table(slot), false);
     vacate(slot); // a walk that needs the table still references it, and it is no longer modified
-    lastDeletions[slot] = shared.version;
+    markDeletion(slot);
     if (shared.changeListener != null) {
       shared.changeListener.cleared(database, slot);
     }
@@ -964,18 +965,37 @@ public final class Keyspace {
     link(table(slot), entry, key.name(), key.value(), key.expiresAtMillis(), upcomingBytes);
   }
 
-  /** Returns a key to its saved state. */
-  void restore(UndoRecord.Saved saved) {
-    KeyEntry current = find(saved.key);
+  /** Removes a key, expired or not, for an undo. */
+  void erase(byte[] key) {
+    KeyEntry current = find(key);
     if (current != null) {
-      beforeWrite(saved.key, current);
-      unlink(saved.key, current);
+      beforeWrite(key, current);
+      unlink(key, current);
     }
-    if (saved.value != null) {
-      insert(saved.key, saved.value, saved.expiresAtMillis);
-      KeyEntry restored = existing(saved.key);
-      restored.version(saved.version);
-      restored.accessBits(saved.accessBits);
+  }
+
+  /** Stores a key's saved state for an undo, unless an earlier state has been stored. */
+  void reinsert(SavedKey saved) {
+    if (find(saved.key()) == null) {
+      insert(saved.key(), saved.value(), saved.expiresAtMillis());
+      KeyEntry restored = existing(saved.key());
+      restored.version(saved.version());
+      restored.accessBits(saved.accessBits());
+    }
+  }
+
+  /** Replaces the keys of a slot with a table that a flush has dropped, or with none. */
+  void reattach(int slot, @Nullable SlotTable table) {
+    if (tables[slot] != null) {
+      count(table(slot), false);
+      vacate(slot);
+      vacated.clear(); // The caller reports that all keys were replaced.
+    }
+    if (table != null) {
+      tables[slot] = table;
+      onlyRanges[slot] = table.first().depth == 0 ? table.first() : null;
+      count(table, true);
+      walks.reattached(table);
     }
   }
 
@@ -1228,7 +1248,7 @@ public final class Keyspace {
     SlotTable table = table(locatedSlot);
     KeyRange range = entry.range;
     reportStored(key, entry);
-    if (shared.exactWatch && !shared.undo.defersTombstone(this, key, versionOf(entry))) {
+    if (shared.exactWatch) {
       shared.tombstones.add(database, locatedHash, versionOf(entry));
     }
     shared.copies.superseded(this, key);
@@ -1241,7 +1261,7 @@ public final class Keyspace {
     range.delete(entry.position, shared.pagePool);
     touched(key);
     keys--;
-    lastDeletions[locatedSlot] = shared.version;
+    markDeletion(locatedSlot);
     if (--table.size == 0) {
       vacate(locatedSlot);
       return;
@@ -1251,6 +1271,13 @@ public final class Keyspace {
       walks.visitRange(table, range);
       walks.visitRange(table, buddy);
       table.join(range, buddy, walks.lastNumber(), shared.pagePool);
+    }
+  }
+
+  private void markDeletion(int slot) {
+    if (lastDeletions[slot] != shared.version) {
+      shared.undo.beforeDeleting(this, slot);
+      lastDeletions[slot] = shared.version;
     }
   }
 
@@ -1278,12 +1305,16 @@ public final class Keyspace {
   }
 
   private void beforeModifying(byte[] key, KeyEntry entry) {
-    beforeWrite(key, entry);
     shared.undo.beforeModifying(this, key, entry);
+    visitBeforeWrite(key, entry);
   }
 
   private void beforeWrite(byte[] key, KeyEntry entry) {
     shared.undo.beforeWrite(this, key, entry);
+    visitBeforeWrite(key, entry);
+  }
+
+  private void visitBeforeWrite(byte[] key, KeyEntry entry) {
     if (walks.anyRunning()) {
       walks.beforeWrite(slotOf(key), entry);
       shared.limitWalkMemory();

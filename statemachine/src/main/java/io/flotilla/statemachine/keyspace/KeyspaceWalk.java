@@ -115,11 +115,19 @@ public final class KeyspaceWalk {
     return captured.retainedBytes() + droppedBytes;
   }
 
-  /** Called when the keyspace drops a table, which never changes afterward. */
+  /** Called when the keyspace drops a table, which does not change while it is dropped. */
   void dropped(SlotTable table) {
     if (tables[table.slot] == table) {
       droppedSlots.set(table.slot);
       droppedBytes += keyspace.bytesOf(table);
+    }
+  }
+
+  /** Called when the keyspace takes back a table that it has dropped in the same item. */
+  void reattached(SlotTable table) {
+    if (tables[table.slot] == table) {
+      droppedSlots.clear(table.slot);
+      droppedBytes -= keyspace.bytesOf(table);
     }
   }
 

@@ -73,6 +73,10 @@ final class OpenWalks {
     forEach(table, KeyspaceWalk::dropped);
   }
 
+  void reattached(SlotTable table) {
+    forEach(table, KeyspaceWalk::reattached);
+  }
+
   /** Takes the argument separately, so that a write allocates no lambda. */
   private <T> void forEach(T argument, BiConsumer<KeyspaceWalk, T> action) {
     if (walksRunning > 0) {

@@ -18,7 +18,7 @@ final class SharedKeyspaceState {
   final PagePool pagePool = new PagePool();
   final ValueCopies copies = new ValueCopies();
   final Tombstones tombstones = new Tombstones();
-  final UndoRecord undo = new UndoRecord(tombstones);
+  final UndoRecord undo = new UndoRecord(this);
 
   /**
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and

@@ -3,6 +3,9 @@ package io.flotilla.statemachine.keyspace;
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import java.util.Arrays;
+import java.util.Map;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The versions that deleted keys last had. They reveal that a key which is absent at both WATCH and
@@ -32,6 +35,12 @@ public final class Tombstones {
   /** By database, the last version at which keys may have been deleted without tombstones. */
   private final long[] incompleteUntil = new long[Databases.COUNT];
 
+  /** While an item can be undone, the earlier content of the buckets that it has changed. */
+  private final Map<Integer, long[]> savedBuckets = new TreeMap<>();
+
+  private long @Nullable [] savedIncompleteUntil;
+  private boolean saving;
+
   Tombstones() {
     Arrays.fill(buckets, EMPTY);
   }
@@ -42,6 +51,9 @@ public final class Tombstones {
 
   private void add(long id, long version) {
     long[] bucket = buckets[bucketOf(id)];
+    if (saving) {
+      savedBuckets.computeIfAbsent(bucketOf(id), index -> buckets[index].clone());
+    }
     int at = find(bucket, id);
     if (at == 2 * BUCKET_KEYS) {
       at -= 2;
@@ -62,7 +74,29 @@ public final class Tombstones {
 
   /** Records that any key of the database may have existed up to this version. */
   void markIncomplete(int database, long version) {
+    if (saving && savedIncompleteUntil == null) {
+      savedIncompleteUntil = incompleteUntil.clone();
+    }
     incompleteUntil[database] = version;
+  }
+
+  /** Saves the current content until {@link #rollBack} or {@link #release}. */
+  void checkpoint() {
+    saving = true;
+  }
+
+  void rollBack() {
+    savedBuckets.forEach((index, bucket) -> buckets[index] = bucket);
+    if (savedIncompleteUntil != null) {
+      System.arraycopy(savedIncompleteUntil, 0, incompleteUntil, 0, incompleteUntil.length);
+    }
+    release();
+  }
+
+  void release() {
+    saving = false;
+    savedBuckets.clear();
+    savedIncompleteUntil = null;
   }
 
   /** Whether the key may have been written after this version, and then deleted. */

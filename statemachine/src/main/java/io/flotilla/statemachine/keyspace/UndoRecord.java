@@ -1,175 +1,437 @@
 package io.flotilla.statemachine.keyspace;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.statemachine.datatypes.Checkpoint;
 import io.flotilla.statemachine.datatypes.CopyCosts;
 import io.flotilla.statemachine.datatypes.HashValue;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
 import java.util.Map;
-import java.util.TreeMap;
+import java.util.function.LongConsumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The earlier state of the keys that one item has changed, from which {@link Databases#undo}
- * restores them.
+ * The earlier state of everything that one item has changed, from which {@link Databases#undo}
+ * restores it (docs/decisions/0052-undo-stopped-requests.md).
  *
- * <p>Saving a large value is cheap, because its {@link Checkpoint} holds only what changes. The
- * sizes that the record reports depend only on replicated state.
+ * <p><b>Memory.</b> Half of the allowance is for small values, which are saved as copies. The other
+ * half is for large values and flushed tables. They take additional memory only for the parts that
+ * writes copy, and for the data that the item stores in their place. When a half is used up, its
+ * values move to an {@link UndoSpill}. That differs between replicas, and affects no result.
+ *
+ * <p>Invariants: a key that has the item's version is recorded, and so is every key of a flushed
+ * slot. If a key has several saved states, the first in the spill is the earliest.
  *
  * <p>Confined to the shard loop.
  */
 public final class UndoRecord {
   /** The memory of a saved key, beyond its name and value. */
-  private static final int KEY_BYTES = 160;
+  public static final int KEY_BYTES = 160;
 
-  /** Removing a field with a TTL copies a leaf of the hash and two of its expiration times. */
-  private static final int EXPIRED_FIELD_BYTES = 8192;
+  /** A write to a stream does not report the nodes that it copies for consumers and producers. */
+  private static final int STREAM_NODE_BYTES = 256;
 
-  /** Limits the memory of a record. */
+  /** A map that has held more keys is replaced, because clearing it visits its whole capacity. */
+  private static final int MAX_REUSED_KEYS = 48;
+
+  /**
+   * Limits a record at feature levels 5 and 6, where it cannot spill and ends at a flush or a swap.
+   * Each method may drop the record, or throw to end the item.
+   */
   public interface Limit {
-    /**
-     * Called when the record has grown. It may drop the record, or throw to end the item.
-     *
-     * @param sharedBytes the most that changes to the saved values can add
-     */
-    void grown(long ownBytes, long sharedBytes);
+    /** Called when a key has been saved; the value is null if it was absent. */
+    void saved(byte[] key, @Nullable Value value);
 
-    /** Called before a command modifies a large value. It may do the same. */
+    /** Called before a command modifies a large value. */
     void beforeCopying();
+
+    /** Called before the expired fields of a saved hash are removed. */
+    void beforeExpiringFields(HashValue hash, long nowMillis);
   }
 
-  /** One key before its first change. */
-  static final class Saved {
+  /** One key before its first change. Equal to any other with the same keyspace and name. */
+  private static final class Entry {
     final Keyspace keyspace;
     final byte[] key;
+    private final int hash;
 
-    /** Null if the key was absent. */
-    @Nullable Value value;
+    /** Null if the key was absent, or once its state is in the spill. */
+    @Nullable SavedKey state;
 
     /** Whether the value is the object that the keyspace had, and may still have. */
     boolean isOriginal;
 
+    boolean isLarge;
+    boolean isSpilled;
+
     /** Set once the original may be modified in place. */
-    private @Nullable Checkpoint checkpoint;
+    @Nullable Checkpoint checkpoint;
 
-    long expiresAtMillis;
-    long version;
-    int accessBits;
+    /** The number of the last command that may have modified the value in place. */
+    long modifiedBy = -1;
 
-    /** The version that the key had when it was last deleted; negative if it was not. */
-    long deletedVersion = -1;
-
-    private Saved(Keyspace keyspace, byte[] key) {
+    Entry(Keyspace keyspace, byte[] key) {
       this.keyspace = keyspace;
       this.key = key;
+      this.hash = Long.hashCode(keyspace.hashOf(key));
+    }
+
+    @Override
+    public boolean equals(@Nullable Object other) {
+      return other instanceof Entry that
+          && keyspace.equals(that.keyspace)
+          && Arrays.equals(key, that.key);
+    }
+
+    @Override
+    public int hashCode() {
+      return hash;
     }
   }
 
-  private final Map<Saved, Saved> saved = new TreeMap<>(UndoRecord::compare);
-  private final Tombstones tombstones;
+  private record Slot(Keyspace keyspace, int number) {}
+
+  private final SharedKeyspaceState shared;
+  private final LongConsumer onCopy = this::copied;
+  private Map<Entry, Entry> entries = new LinkedHashMap<>();
+
+  /** The table that each slot had at its first flush; null once its keys are in the spill. */
+  private final Map<Slot, @Nullable SlotTable> flushed = new LinkedHashMap<>();
+
+  /** The actions that restore everything but keys, by their subject. */
+  private final Map<Object, Runnable> actions = new LinkedHashMap<>();
+
+  private boolean recording;
+  private boolean savesDeletions;
+  private boolean hasReplaced;
+  private long command;
   private @Nullable Limit limit;
-  private long ownBytes;
-  private long sharedBytes;
 
-  UndoRecord(Tombstones tombstones) {
-    this.tombstones = tombstones;
+  private @Nullable Supplier<UndoSpill> spills;
+  private @Nullable UndoSpill spill;
+  private long halfAllowanceBytes;
+  private long smallBytes;
+  private long largeBytes;
+  private long copiedBytes;
+  private long storedBytes;
+
+  UndoRecord(SharedKeyspaceState shared) {
+    this.shared = shared;
   }
 
-  private static int compare(Saved one, Saved other) {
-    int byDatabase = Integer.compare(one.keyspace.database(), other.keyspace.database());
-    return byDatabase != 0 ? byDatabase : Arrays.compare(one.key, other.key);
+  /** Starts recording changes, and keeps about this many bytes of them on the heap. */
+  public void begin(long allowanceBytes, Supplier<UndoSpill> newSpills) {
+    start();
+    savesDeletions = true;
+    spills = newSpills;
+    halfAllowanceBytes = allowanceBytes / 2;
   }
 
-  /** Starts recording changes. */
+  /** Starts recording changes within a limit. */
   public void begin(Limit newLimit) {
+    start();
     limit = newLimit;
-    ownBytes = 0;
-    sharedBytes = 0;
+    halfAllowanceBytes = Long.MAX_VALUE;
+  }
+
+  private void start() {
+    if (recording) {
+      throw new AssertionError("the previous item's undo record has not ended");
+    }
+    recording = true;
+    shared.tombstones.checkpoint();
+    smallBytes = 0;
+    largeBytes = 0;
+    copiedBytes = 0;
+    storedBytes = 0;
   }
 
   /** Stops recording, which makes the changes so far permanent. */
   public void drop() {
-    limit = null;
-    for (Saved each : saved.values()) {
+    for (Entry each : entries.values()) {
       if (each.checkpoint != null) {
         each.checkpoint.release();
       }
-      if (each.deletedVersion >= 0) {
-        Keyspace keyspace = each.keyspace;
-        tombstones.add(keyspace.database(), keyspace.hash().hash(each.key), each.deletedVersion);
-      }
     }
-    saved.clear();
+    shared.tombstones.release();
+    clear();
+  }
+
+  private void clear() {
+    recording = false;
+    savesDeletions = false;
+    hasReplaced = false;
+    limit = null;
+    spills = null;
+    if (entries.size() > MAX_REUSED_KEYS || spill != null) {
+      entries = new LinkedHashMap<>();
+    } else if (!entries.isEmpty()) {
+      entries.clear();
+    }
+    if (!flushed.isEmpty()) {
+      flushed.clear();
+    }
+    if (!actions.isEmpty()) {
+      actions.clear();
+    }
+    if (spill != null) {
+      spill.close();
+      spill = null;
+    }
   }
 
   /** Whether it has begun and has not been dropped. */
   public boolean isRecording() {
-    return limit != null;
+    return recording;
+  }
+
+  /**
+   * Saves other state of the shard before the item first changes it.
+   *
+   * @param save returns the action that restores the subject's current state
+   */
+  public void saveOnce(Object subject, Supplier<Runnable> save) {
+    if (recording && limit == null) {
+      actions.computeIfAbsent(subject, first -> save.get());
+    }
+  }
+
+  /** Called before the item stores this many bytes, which may take the place of saved ones. */
+  public void beforeStoring(long bytes) {
+    if (recording) {
+      storedBytes += bytes;
+      limitMemory();
+    }
+  }
+
+  // ---------------------------------------------------------------- for the keyspace
+
+  void endCommand() {
+    command++;
   }
 
   /** Called before a key is inserted, replaced, deleted or given another expiration time. */
-  void beforeWrite(Keyspace keyspace, byte[] key, @Nullable KeyEntry entry) {
-    if (limit == null) {
-      return;
+  void beforeWrite(Keyspace keyspace, byte[] key, @Nullable KeyEntry stored) {
+    if (recording && (stored == null || stored.version() != shared.version)) {
+      var unused = save(keyspace, key, stored);
     }
-    Saved state = new Saved(keyspace, key);
-    if (saved.putIfAbsent(state, state) != null) {
-      return;
-    }
-    Value value = entry == null ? null : entry.value(keyspace.hash());
-    long initialBytes = value == null ? 0 : CopyCosts.initialBytes(value);
-    ownBytes += KEY_BYTES + key.length + initialBytes;
-    sharedBytes += value == null ? 0 : Math.max(0, CopyCosts.maxBytes(value) - initialBytes);
-    if (entry != null) {
-      state.value = value;
-      state.isOriginal = !entry.isPacked();
-      state.expiresAtMillis = entry.keyExpiresAtMillis();
-      state.version = entry.version();
-      state.accessBits = entry.accessBits();
-    }
-    limit.grown(ownBytes, sharedBytes);
   }
 
-  /** Called after {@link #beforeWrite} if the stored value may then be modified in place. */
-  void beforeModifying(Keyspace keyspace, byte[] key, KeyEntry entry) {
+  /** Called instead if the stored value may be modified in place. */
+  void beforeModifying(Keyspace keyspace, byte[] key, KeyEntry stored) {
+    if (!recording || (stored.isPacked() && stored.version() == shared.version)) {
+      return;
+    }
+    Entry entry =
+        stored.version() == shared.version
+            ? entries.get(new Entry(keyspace, key))
+            : save(keyspace, key, stored);
     // After RENAME, the value can be one that was saved under another key.
-    if (limit != null && !entry.isPacked() && CopyCosts.isShared(entry.value(keyspace.hash()))) {
+    if (limit != null && !stored.isPacked() && CopyCosts.isShared(stored.value(keyspace.hash()))) {
       limit.beforeCopying();
     }
-    Saved state = limit == null ? null : saved.get(new Saved(keyspace, key));
-    if (state != null && state.isOriginal && state.value != null && state.checkpoint == null) {
-      state.checkpoint = state.value.checkpoint();
+    if (entry == null || !recording) {
+      return;
     }
+    entry.modifiedBy = command;
+    Value value = entry.state == null ? null : entry.state.value();
+    if (value != null && entry.isOriginal && entry.checkpoint == null) {
+      entry.checkpoint = value.checkpoint(entry.isLarge ? onCopy : bytes -> {});
+      copiedBytes += entry.isLarge ? CopyCosts.rootBytes(value) : 0;
+    }
+    copiedBytes += entry.isLarge && value instanceof StreamValue ? STREAM_NODE_BYTES : 0;
+  }
+
+  /** Returns null for a key of a flushed slot. */
+  private @Nullable Entry save(Keyspace keyspace, byte[] key, @Nullable KeyEntry stored) {
+    if (isFlushed(keyspace, key)) {
+      return null;
+    }
+    limitMemory(); // It must not see the new entry, whose key has not changed yet.
+    Entry entry = new Entry(keyspace, key);
+    Entry known = entries.putIfAbsent(entry, entry);
+    if (known != null) {
+      return known;
+    }
+    smallBytes += KEY_BYTES + key.length;
+    Value value = null;
+    if (stored != null) {
+      entry.state = stateOf(keyspace, key, stored);
+      value = entry.state.value();
+      entry.isOriginal = !stored.isPacked();
+      entry.isLarge = entry.isOriginal && CopyCosts.isShared(value);
+      largeBytes += entry.isLarge ? stored.bytes() : 0;
+      smallBytes += entry.isLarge ? 0 : stored.bytes();
+    }
+    if (limit != null) {
+      limit.saved(key, value);
+    }
+    return entry;
+  }
+
+  private static SavedKey stateOf(Keyspace keyspace, byte[] key, KeyEntry stored) {
+    return new SavedKey(
+        key,
+        stored.value(keyspace.hash()),
+        stored.keyExpiresAtMillis(),
+        stored.version(),
+        stored.accessBits());
+  }
+
+  private boolean isFlushed(Keyspace keyspace, byte[] key) {
+    return !flushed.isEmpty() && flushed.containsKey(new Slot(keyspace, keyspace.slotOf(key)));
   }
 
   /** Called before the expired fields of a saved hash are removed, which takes no steps. */
   void beforeExpiringFields(HashValue hash, long nowMillis) {
     if (limit != null) {
-      ownBytes += Math.min(hash.footprint(), hash.expiredCount(nowMillis) * EXPIRED_FIELD_BYTES);
-      limit.grown(ownBytes, sharedBytes);
+      limit.beforeExpiringFields(hash, nowMillis);
+    }
+  }
+
+  /** Called before the version of a slot's last deletion changes. */
+  void beforeDeleting(Keyspace keyspace, int slot) {
+    if (savesDeletions) {
+      long version = keyspace.lastDeletion(slot);
+      actions.putIfAbsent(new Slot(keyspace, slot), () -> keyspace.lastDeletion(slot, version));
+    }
+  }
+
+  /** Called before a flush or a swap. */
+  void beforeReplacing() {
+    if (limit != null) {
+      drop();
+    }
+    hasReplaced = recording;
+  }
+
+  /** Called before a flush drops a table. */
+  void beforeFlushing(Keyspace keyspace, SlotTable table) {
+    Slot slot = new Slot(keyspace, table.slot);
+    if (recording && !flushed.containsKey(slot)) {
+      flushed.put(slot, table);
+      largeBytes += keyspace.bytesOf(table);
+    }
+  }
+
+  // ---------------------------------------------------------------- spilling
+
+  private void copied(long bytes) {
+    copiedBytes += bytes;
+    limitMemory();
+  }
+
+  /** Runs within writes. It only reads saved values, which the writes do not change. */
+  private void limitMemory() {
+    if (smallBytes > halfAllowanceBytes) {
+      smallBytes = 0;
+      spillEntries(false);
+    }
+    if (copiedBytes + Math.min(largeBytes, storedBytes) > halfAllowanceBytes) {
+      largeBytes = 0;
+      copiedBytes = 0;
+      storedBytes = 0;
+      spillEntries(true);
+      spillTables();
     }
   }
 
   /**
-   * Returns whether the tombstone of a deleted key is only added once the deletion is permanent.
+   * Keeps an entry without its value if its key could otherwise be saved again in the middle of a
+   * change, or at the cost of a large value.
    */
-  boolean defersTombstone(Keyspace keyspace, byte[] key, long version) {
-    Saved state = limit == null ? null : saved.get(new Saved(keyspace, key));
-    if (state != null) {
-      state.deletedVersion = version;
+  private void spillEntries(boolean large) {
+    for (Entry each : entries.values()) {
+      if (!each.isSpilled && each.isLarge == large) {
+        spill(each);
+      }
     }
-    return state != null;
+    entries.values().removeIf(each -> each.isSpilled && !each.isLarge && each.modifiedBy < command);
   }
 
-  /** Restores the keys, and stops recording. */
-  void restore() {
-    limit = null;
-    for (Saved each : saved.values()) {
-      if (each.checkpoint != null) {
-        each.value = each.checkpoint.rollBack();
-      }
-      each.keyspace.restore(each);
+  private void spill(Entry entry) {
+    Keyspace keyspace = entry.keyspace;
+    SavedKey state = entry.state;
+    Checkpoint checkpoint = entry.checkpoint;
+    // A key that was created and deleted again takes no space.
+    if (state != null || keyspace.find(entry.key) != null || isFlushed(keyspace, entry.key)) {
+      openSpill().addName(keyspace, entry.key);
     }
-    saved.clear();
+    if (state != null) {
+      openSpill()
+          .addState(keyspace, checkpoint == null ? state : state.withValue(checkpoint.earlier()));
+    }
+    if (checkpoint != null) {
+      checkpoint.release();
+    }
+    entry.checkpoint = null;
+    entry.state = null;
+    entry.isSpilled = true;
+  }
+
+  private void spillTables() {
+    for (Map.Entry<Slot, @Nullable SlotTable> each : flushed.entrySet()) {
+      Keyspace keyspace = each.getKey().keyspace();
+      SlotTable table = each.setValue(null);
+      if (table != null) {
+        Keyspace.forEachEntry(table, stored -> spillIfUnchanged(keyspace, stored));
+      }
+    }
+  }
+
+  private void spillIfUnchanged(Keyspace keyspace, KeyEntry stored) {
+    byte[] key = stored.key();
+    if (stored.version() != shared.version && !entries.containsKey(new Entry(keyspace, key))) {
+      openSpill().addState(keyspace, stateOf(keyspace, key, stored));
+    }
+  }
+
+  private UndoSpill openSpill() {
+    if (spill == null) {
+      spill = requireNonNull(spills).get();
+    }
+    return spill;
+  }
+
+  // ---------------------------------------------------------------- undoing
+
+  /** Restores everything, and stops recording. New values are removed before old ones are read. */
+  void restore() {
+    recording = false;
+    flushed.forEach((slot, table) -> slot.keyspace().reattach(slot.number(), table));
+    // Below feature level 7, this order is the one in which blocked clients are retried.
+    List<Entry> sorted = new ArrayList<>(entries.values());
+    sorted.sort(
+        Comparator.<Entry>comparingInt(each -> each.keyspace.database())
+            .thenComparing(each -> each.key, Arrays::compare));
+    halfAllowanceBytes = Long.MAX_VALUE;
+    for (Entry each : sorted) {
+      if (each.state != null && each.checkpoint != null) {
+        each.state = each.state.withValue(each.checkpoint.rollBack());
+      }
+      each.keyspace.erase(each.key);
+    }
+    if (spill != null) {
+      spill.takeNames(Keyspace::erase);
+      spill.takeStates(Keyspace::reinsert);
+    }
+    for (Entry each : sorted) {
+      if (each.state != null) {
+        each.keyspace.reinsert(each.state);
+      }
+    }
+    actions.values().forEach(Runnable::run);
+    shared.tombstones.rollBack();
+    if (hasReplaced && shared.storeListener != null) {
+      shared.storeListener.replaced();
+    }
+    clear();
   }
 }

@@ -6,8 +6,8 @@ import java.util.Queue;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Holds the output of a walk until it is consumed. Writes can make a walk produce all of its output
- * early, so a node supplies a queue that spills to disk.
+ * Holds the output of a walk or an undo record until it is consumed. Writes can make that as large
+ * as the dataset, so a node supplies a queue that spills to disk.
  */
 public interface ChunkQueue {
   /**

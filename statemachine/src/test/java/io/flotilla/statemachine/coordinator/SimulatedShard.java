@@ -166,8 +166,13 @@ public final class SimulatedShard {
 
   /** Gives an item the next number of the simulation's only sender. */
   BatchItem.Forwarded numbered(int database, BatchItem item) {
+    return numbered(database, item, 0);
+  }
+
+  /** The same for a sender that limits the size of the reply. */
+  BatchItem.Forwarded numbered(int database, BatchItem item, long maxReplyBytes) {
     return new BatchItem.Forwarded(
-        sender, ++number, 1, false, 0, Scope.plain(database, isSplit), item);
+        sender, ++number, 1, false, 0, Scope.plain(database, isSplit), item, maxReplyBytes, 0);
   }
 
   Reply[] batch(List<BatchItem> items) {

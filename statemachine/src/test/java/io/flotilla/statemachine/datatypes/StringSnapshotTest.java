@@ -112,7 +112,7 @@ class StringSnapshotTest {
       switch (random.nextInt(3)) {
         case 0 -> model = writeRandomly(random, value, model);
         case 1 -> {
-          Checkpoint checkpoint = value.checkpoint();
+          Checkpoint checkpoint = value.checkpoint(bytes -> {});
           var unused = writeRandomly(random, value, model);
           value = (StringValue) checkpoint.rollBack();
         }

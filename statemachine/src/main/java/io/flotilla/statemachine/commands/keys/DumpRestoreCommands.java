@@ -128,7 +128,7 @@ final class DumpRestoreCommands {
     }
     Meter meter = context.meter();
     if (staged.length() / CHECKED_BYTES_PER_STEP > meter.stepsLeft()) {
-      throw new CommandException(meter.tooMuchWork());
+      throw CommandException.ofLimit(meter.tooMuchWork());
     }
     meter.store(staged.length()); // for the fields that are copied out while it is decoded
     // Only the checksum shows that no part is missing.
@@ -145,7 +145,7 @@ final class DumpRestoreCommands {
     }
     long maxBytes = Math.max(LEVEL_3_MAX_DUMPED_BYTES, context.maxStringLength());
     if (value.bytesUpTo(maxBytes) > maxBytes) {
-      throw new CommandException(TOO_LARGE);
+      throw CommandException.ofLimit(TOO_LARGE);
     }
     Meter meter = context.meter();
     meter.work(value.weight() * DUMP_STEPS + value.footprint() / CHECKED_BYTES_PER_STEP);

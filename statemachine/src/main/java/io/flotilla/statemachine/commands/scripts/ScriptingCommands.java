@@ -238,7 +238,7 @@ public final class ScriptingCommands {
     if (!valid) {
       throw new CommandException("ERR SCRIPT FLUSH only support SYNC|ASYNC option");
     }
-    context.scripts().flush();
+    context.scripts().flush(context);
     return Reply.OK;
   }
 

@@ -12,6 +12,7 @@ import io.flotilla.statemachine.modules.json.document.JsonNode;
 import io.flotilla.statemachine.modules.json.document.ObjectEditor;
 import io.flotilla.statemachine.modules.json.path.JsonPath;
 import io.flotilla.statemachine.modules.json.path.Match;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -104,7 +105,7 @@ final class DocumentUpdate {
       int depth = match.depth();
       budget.work(depth);
       if (depth + height > JsonLimits.MAX_DEPTH) {
-        throw new CommandException(JsonLimits.TOO_DEEP);
+        throw CommandException.ofLimit(new Reply.Error(JsonLimits.TOO_DEEP));
       }
     }
   }
@@ -238,7 +239,7 @@ final class DocumentUpdate {
 
   private static JsonNode checked(JsonNode node) {
     if (node.textLength() > JsonLimits.MAX_TEXT_BYTES) {
-      throw new CommandException(JsonLimits.TOO_LARGE);
+      throw CommandException.ofLimit(new Reply.Error(JsonLimits.TOO_LARGE));
     }
     return node;
   }

@@ -10,6 +10,7 @@ import io.flotilla.statemachine.modules.json.document.JsonBudget;
 import io.flotilla.statemachine.modules.json.document.JsonNode;
 import io.flotilla.statemachine.modules.json.document.JsonParser;
 import io.flotilla.statemachine.modules.json.path.JsonPath;
+import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /** Parsers for the arguments of the JSON commands, and the lookup of a document for reading. */
@@ -38,8 +39,14 @@ final class JsonArguments {
     try {
       return JsonParser.parse(arguments.at(index), budget);
     } catch (InvalidJsonException e) {
-      throw new CommandException(e.getMessage());
+      throw rejection(e);
     }
+  }
+
+  /** The failure of a command whose document is invalid. */
+  static CommandException rejection(InvalidJsonException invalid) {
+    Reply.Error error = new Reply.Error(String.valueOf(invalid.getMessage()));
+    return invalid.isTooLarge() ? CommandException.ofLimit(error) : new CommandException(error);
   }
 
   /** Rejects a command that has more than this many arguments, its name included. */

@@ -83,7 +83,7 @@ final class JsonSetCommands {
       try {
         value = JsonNumbers.withPrecision(value, precision, update.budget());
       } catch (InvalidJsonException e) {
-        throw new CommandException(e.getMessage());
+        throw JsonArguments.rejection(e);
       }
     }
     if (!put(update, JsonArguments.path(arguments, 2, update.budget()), value, condition, false)) {

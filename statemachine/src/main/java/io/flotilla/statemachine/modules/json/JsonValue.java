@@ -8,6 +8,8 @@ import io.flotilla.statemachine.datatypes.ModuleWriter;
 import io.flotilla.statemachine.modules.json.document.JsonNode;
 import io.flotilla.statemachine.modules.json.document.JsonWriter;
 import io.flotilla.statemachine.modules.json.document.PackedStream;
+import java.util.function.LongConsumer;
+import org.jspecify.annotations.Nullable;
 
 /** The value of a JSON key: a reference to an immutable document. */
 public final class JsonValue implements ModuleValue {
@@ -30,6 +32,8 @@ public final class JsonValue implements ModuleValue {
   /** Estimates what all updates have copied or dropped. It affects only the pace of snapshots. */
   private long replacedBytes;
 
+  private @Nullable LongConsumer copyListener;
+
   /** Creates a value with this document. */
   public JsonValue(JsonNode root) {
     this.root = root.detached();
@@ -49,6 +53,9 @@ public final class JsonValue implements ModuleValue {
   void update(JsonNode newRoot, long unsharedBytes) {
     root = newRoot.detached();
     replacedBytes += unsharedBytes;
+    if (copyListener != null) {
+      copyListener.accept(unsharedBytes);
+    }
   }
 
   @Override
@@ -59,6 +66,11 @@ public final class JsonValue implements ModuleValue {
   @Override
   public JsonValue copy() {
     return new JsonValue(root);
+  }
+
+  @Override
+  public void reportCopies(@Nullable LongConsumer listener) {
+    copyListener = listener;
   }
 
   @Override

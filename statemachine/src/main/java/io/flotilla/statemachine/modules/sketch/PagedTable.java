@@ -13,6 +13,7 @@ import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
 import java.util.Arrays;
 import java.util.Objects;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,6 +52,11 @@ public final class PagedTable {
 
   /** During a checkpoint, the earlier content of the blocks that were written. */
   private @Nullable CopiedBlocks saved;
+
+  private LongConsumer onSaved = bytes -> {};
+
+  /** In the result of {@link #atCheckpoint}, the blocks that take precedence over the pages. */
+  private @Nullable CopiedBlocks overlay;
 
   /** Creates a table of zeros. */
   public PagedTable(int length) {
@@ -115,8 +121,16 @@ public final class PagedTable {
     return new PagedTable(length, pages.clone());
   }
 
-  void beginCheckpoint() {
+  void beginCheckpoint(LongConsumer onCopy) {
+    onSaved = onCopy;
     saved = new CopiedBlocks(at -> getBytes(at, Math.min(CopiedBlocks.BLOCK_BYTES, length - at)));
+  }
+
+  /** Returns the content at the checkpoint, only for {@link #emit} and until the next write. */
+  PagedTable atCheckpoint() {
+    PagedTable view = new PagedTable(length, pages);
+    view.overlay = Objects.requireNonNull(saved);
+    return view;
   }
 
   void releaseCheckpoint() {
@@ -206,7 +220,12 @@ public final class PagedTable {
   /** Emits this many of the first bytes. */
   void emit(ElementVisitor visitor, int count) {
     for (int at = 0; at < count; at += PAGE_BYTES) {
-      visitor.stringChunk(pages[at >>> PAGE_SHIFT], 0, Math.min(PAGE_BYTES, count - at));
+      byte[] page = pages[at >>> PAGE_SHIFT];
+      if (overlay != null) {
+        page = page.clone();
+        overlay.applyTo(page, at);
+      }
+      visitor.stringChunk(page, 0, Math.min(PAGE_BYTES, count - at));
     }
   }
 
@@ -217,7 +236,7 @@ public final class PagedTable {
 
   private byte[] writablePage(int at, int count) {
     if (saved != null) {
-      saved.copy(at, at + count);
+      onSaved.accept(saved.copy(at, at + count));
     }
     int page = at >>> PAGE_SHIFT;
     if (!owned[page]) {

@@ -6,6 +6,7 @@ import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.ModuleValue;
 import io.flotilla.statemachine.datatypes.ModuleWriter;
 import java.util.List;
+import java.util.function.LongConsumer;
 import java.util.function.UnaryOperator;
 
 /**
@@ -46,11 +47,16 @@ public abstract class Sketch implements ModuleValue {
 
   /** Saves blocks instead of sharing pages, because adding one item writes to many pages. */
   @Override
-  public final Checkpoint checkpoint() {
+  public final Checkpoint checkpoint(LongConsumer onCopy) {
     Sketch saved = withTables(UnaryOperator.identity());
     List<PagedTable> tables = saved.tables();
-    tables.forEach(PagedTable::beginCheckpoint);
+    tables.forEach(table -> table.beginCheckpoint(onCopy));
     return new Checkpoint() {
+      @Override
+      public Sketch earlier() {
+        return saved.withTables(PagedTable::atCheckpoint);
+      }
+
       @Override
       public Sketch rollBack() {
         tables.forEach(PagedTable::rollBack);

@@ -26,7 +26,7 @@ public final class SketchCommands {
   public static final Reply.Error ITEM_EXISTS = new Reply.Error("ERR item exists");
 
   /** The error for a value that would exceed {@link Sketch#MAX_BYTES}. */
-  public static final Reply.Error TOO_LARGE =
+  private static final Reply.Error TOO_LARGE =
       new Reply.Error("ERR a filter or sketch may take at most 256 MiB");
 
   private static final Reply TRUE = new Reply.Bool(true);
@@ -84,6 +84,13 @@ public final class SketchCommands {
     }
   }
 
+  /** Fails if a value of this size would exceed {@link Sketch#MAX_BYTES}. */
+  public static void checkSize(long bytes) {
+    if (bytes > Sketch.MAX_BYTES) {
+      throw CommandException.ofLimit(TOO_LARGE);
+    }
+  }
+
   /** Fails with the command's arity error unless the condition holds. */
   public static void checkArity(boolean condition, String command) {
     if (!condition) {
@@ -93,7 +100,7 @@ public final class SketchCommands {
 
   /** Reserves the memory of a new value with one table of this length. */
   public static void reserveTable(WriteContext context, long bytes) {
-    check(bytes <= Sketch.MAX_BYTES, TOO_LARGE);
+    checkSize(bytes);
     context.meter().store(Sketch.layerFootprint(bytes));
     context.meter().worked(bytes / Meter.BYTES_PER_STEP); // also if the first items are rejected
   }

@@ -4,7 +4,6 @@ import static io.flotilla.statemachine.command.CommandFlag.DENYOOM;
 import static io.flotilla.statemachine.command.CommandFlag.FAST;
 import static io.flotilla.statemachine.command.CommandSpec.read;
 import static io.flotilla.statemachine.command.CommandSpec.write;
-import static io.flotilla.statemachine.modules.sketch.SketchCommands.TOO_LARGE;
 import static io.flotilla.statemachine.modules.sketch.SketchCommands.changed;
 import static io.flotilla.statemachine.modules.sketch.SketchCommands.check;
 import static io.flotilla.statemachine.modules.sketch.SketchCommands.checkArity;
@@ -102,7 +101,7 @@ public final class TopKCommands {
     double decay = defaults ? DEFAULT_DECAY : arguments.floating(5, BAD_DECAY);
     check(decay > 0 && decay <= 1, BAD_DECAY);
     long bytes = TopK.bytesFor(width, depth);
-    check(TopK.limitedBytes(bytes, k, 0) <= Sketch.MAX_BYTES, TOO_LARGE);
+    SketchCommands.checkSize(TopK.limitedBytes(bytes, k, 0));
     context.meter().store(Sketch.layerFootprint(bytes) + ItemHeap.emptyFootprint(k));
     TopK sketch =
         new TopK((int) width, (int) depth, decay, new PagedTable((int) bytes), ItemHeap.empty(k));
@@ -173,7 +172,7 @@ public final class TopKCommands {
       meter.work(heap.searchSteps(item.length, newBytes));
     }
     long bytes = TopK.limitedBytes(sketch.tableBytes(), heap.size(), heap.itemBytes() + newBytes);
-    check(bytes <= Sketch.MAX_BYTES, TOO_LARGE);
+    SketchCommands.checkSize(bytes);
     // Each item can displace a stored one into the reply.
     meter.checkDestination(Math.min(heap.itemBytes(), (long) items.size() * heap.longestItem()));
   }

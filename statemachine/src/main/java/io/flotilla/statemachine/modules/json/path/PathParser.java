@@ -9,6 +9,7 @@ import io.flotilla.statemachine.modules.json.document.JsonNode;
 import io.flotilla.statemachine.modules.json.document.JsonParser;
 import io.flotilla.statemachine.modules.json.document.JsonStrings;
 import io.flotilla.statemachine.modules.json.document.PackedNode;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -44,7 +45,7 @@ final class PathParser {
 
   static List<Segment> parse(byte[] text, boolean legacy, JsonBudget budget) {
     if (text.length > MAX_PATH_BYTES) {
-      throw new CommandException("ERR path is longer than " + MAX_PATH_BYTES + " bytes");
+      throw CommandException.ofLimit(Reply.error("ERR path is longer than " + MAX_PATH_BYTES + " bytes"));
     }
     budget.work((long) STEPS_PER_BYTE * text.length);
     budget.memory((long) MEMORY_PER_BYTE * text.length);
