@@ -163,6 +163,23 @@ public final class Coroutine implements LuaObject {
     return frames[depth++];
   }
 
+  /** The number of registers that are in a frame or below the top. */
+  int usedRegisters() {
+    int used = top;
+    for (int i = 0; i < depth; i++) {
+      Closure closure = frames[i].closure;
+      if (closure != null) {
+        used = Math.max(used, frames[i].base + closure.code.registers);
+      }
+    }
+    return Math.min(used, values.length);
+  }
+
+  /** Clears all other registers. */
+  void clearUnusedRegisters() {
+    Arrays.fill(values, usedRegisters(), values.length, null);
+  }
+
   /** The size of both stacks, for live memory accounting. */
   long footprint() {
     return (long) values.length * REGISTER_BYTES + (long) frames.length * FRAME_BYTES;

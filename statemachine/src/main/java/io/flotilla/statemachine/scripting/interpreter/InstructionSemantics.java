@@ -48,6 +48,7 @@ final class InstructionSemantics {
     int b = frame.base + Op.b(instruction);
     int c = Op.c(instruction);
     int listEnd = thread.top;
+    interpreter.betweenInstructions();
     budget.chargeOverhead(1); // the slow path costs an extra step
     thread.top = frame.base + code.registers;
     switch (Op.opcode(instruction)) {

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.scripting.interpreter;
 
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
 import io.flotilla.statemachine.scripting.compiler.OperandName;
 import io.flotilla.statemachine.scripting.values.Budget;
@@ -54,6 +55,9 @@ public final class Interpreter {
 
   /** The active library call at each nesting level. */
   private final List<Call> calls = new ArrayList<>();
+
+  /** The threads whose unused registers must be cleared after the last mark phase. */
+  private final List<Coroutine> measured = new ArrayList<>(0);
 
   private Coroutine running;
   private int nesting;
@@ -132,12 +136,27 @@ public final class Interpreter {
   }
 
   private long countLiveBytes() {
-    LiveMemoryCounter counter = new LiveMemoryCounter(budget, ++markEpoch);
+    measured.clear();
+    LiveMemoryCounter counter =
+        new LiveMemoryCounter(
+            budget,
+            ++markEpoch,
+            host.featureLevel() >= FeatureLevel.SAFE_LUA_MEASUREMENT
+                ? measured::add
+                : Coroutine::clearUnusedRegisters);
     counter.countGlobals(globals);
     counter.count(main);
     counter.count(running);
     counter.count(result);
     return counter.bytes();
+  }
+
+  /** Called between two instructions, where every value is in a frame or below its thread's top. */
+  void betweenInstructions() {
+    if (!measured.isEmpty()) {
+      measured.forEach(Coroutine::clearUnusedRegisters);
+      measured.clear();
+    }
   }
 
   // ---- calls from Java

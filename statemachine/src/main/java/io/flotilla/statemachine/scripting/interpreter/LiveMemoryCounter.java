@@ -4,8 +4,8 @@ import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.LuaString;
 import io.flotilla.statemachine.scripting.values.LuaTable;
 import java.util.ArrayDeque;
-import java.util.Arrays;
 import java.util.Deque;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,17 +13,25 @@ import org.jspecify.annotations.Nullable;
  * each object reachable from the globals and the stacks once. Objects shared between invocations
  * are free.
  *
- * <p>Registers above the top of each stack hold stale values of returned functions; they are
- * cleared so that the JVM can collect those too.
+ * <p>Registers above the top of each stack are not counted. Most hold stale values of returned
+ * functions, and must be cleared so that the JVM can collect those too. But an allocation can happen
+ * while arguments or results are passed in them, so that waits for the next instruction.
  */
 final class LiveMemoryCounter {
   private final Budget budget;
   private final int epoch;
+  private final Consumer<Coroutine> onStack;
   private final Deque<Object> gray = new ArrayDeque<>();
   private long bytes;
 
-  /** Starts a mark phase. The epoch must be unique within this script invocation. */
-  LiveMemoryCounter(Budget budget, int epoch) {
+  /**
+   * Starts a mark phase.
+   *
+   * @param epoch must be unique within this script invocation
+   * @param onStack receives each live thread, to clear its unused registers
+   */
+  LiveMemoryCounter(Budget budget, int epoch, Consumer<Coroutine> onStack) {
+    this.onStack = onStack;
     this.budget = budget;
     this.epoch = epoch;
   }
@@ -106,19 +114,13 @@ final class LiveMemoryCounter {
 
   private void traverse(Coroutine coroutine) {
     bytes += coroutine.footprint();
-    int used = coroutine.top;
     for (int i = 0; i < coroutine.depth; i++) {
-      Frame frame = coroutine.frames[i];
-      Closure closure = frame.closure;
-      if (closure != null) {
-        mark(closure);
-        used = Math.max(used, frame.base + closure.code.registers);
-      }
+      mark(coroutine.frames[i].closure);
     }
     budget.chargeSteps(coroutine.values.length / 4 + 1);
-    Arrays.fill(
-        coroutine.values, Math.min(used, coroutine.values.length), coroutine.values.length, null);
-    for (int i = 0; i < used && i < coroutine.values.length; i++) {
+    onStack.accept(coroutine);
+    int used = coroutine.usedRegisters();
+    for (int i = 0; i < used; i++) {
       mark(coroutine.values[i]);
     }
     mark(coroutine.resumer);
