@@ -710,7 +710,12 @@ final class CommandExecutor {
 
   private void written(long timeMillis, long randomSeed, byte[][] argv, Reply reply) {
     if (state.archive.isOn() && !(reply instanceof Reply.Error)) {
-      state.archive.written(argv[0], scope.database(), state.index, state.replicatedTimeMillis, databases.undoRecord());
+      state.archive.written(
+          argv[0],
+          scope.database(),
+          state.index,
+          state.replicatedTimeMillis,
+          databases.undoRecord());
     }
     writeCallListener.called(
         timeMillis, randomSeed, argv, reply, listenedBytes() - bytesBeforeWrite);

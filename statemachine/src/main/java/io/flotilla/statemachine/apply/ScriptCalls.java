@@ -217,13 +217,10 @@ final class ScriptCalls implements Host {
     return reply != null ? reply : NodeCommandReplies.replyFromLevel3(executor, context, argv);
   }
 
-  /**
-   * Notifies the observer before the charge can abort the script, because the command has run.
-   */
+  /** Notifies the observer before the charge can abort the script, because the command has run. */
   private Reply run(Command command, byte[][] argv) {
     Reply reply = executor.callFromScript(context, command, argv);
-    if (!(reply instanceof Reply.Elsewhere)
-        && !MeteredScript.isLimitError(context, reply)) {
+    if (!(reply instanceof Reply.Elsewhere) && !MeteredScript.isLimitError(context, reply)) {
       called(command, argv, reply);
     }
     return reply;

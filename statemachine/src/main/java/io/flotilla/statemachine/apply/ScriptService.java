@@ -34,8 +34,8 @@ import org.jspecify.annotations.Nullable;
  * </pre>
  *
  * <p><b>Limits.</b> A script is aborted when it exhausts its steps or bytes, at the same point on
- * each replica. {@link UndoableItems} then reverts its writes. It cannot be killed
- * externally, since replicas would stop at different points.
+ * each replica. {@link UndoableItems} then reverts its writes. It cannot be killed externally,
+ * since replicas would stop at different points.
  */
 final class ScriptService implements ScriptRunner {
   /** Source bytes hashed per step. */

@@ -300,7 +300,8 @@ public final class TransactionParticipant {
 
   /** A recovery undoes another shard's flush only if it also stops before the decision. */
   private void recordFlush(byte[] command, int database) {
-    state.archive.written(command, database, state.index, state.replicatedTimeMillis, state.databases().undoRecord());
+    state.archive.written(
+        command, database, state.index, state.replicatedTimeMillis, state.databases().undoRecord());
   }
 
   /** Charges the examination of this many holders or arguments, each in constant time. */

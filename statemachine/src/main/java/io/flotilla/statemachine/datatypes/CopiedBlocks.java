@@ -27,7 +27,10 @@ public final class CopiedBlocks {
     this.source = source;
   }
 
-  /** Copies the blocks from {@code from} to {@code to}, exclusive, that have no copy yet. Returns the memory of the new copies. */
+  /**
+   * Copies the blocks from {@code from} to {@code to}, exclusive, that have no copy yet. Returns
+   * the memory of the new copies.
+   */
   public long copy(int from, int to) {
     long before = footprint();
     for (int offset = blockOffset(from); offset < to && from < to; offset += BLOCK_BYTES) {

@@ -42,7 +42,8 @@ final class ScriptMemorySearchTest {
         MANY + "local function f(a, ...) return a + select(39, ...) end return (f(unpack(t)))",
         MANY + "return {pcall(function(...) return ... end, unpack(t))}",
         MANY + "return {coroutine.wrap(function(...) coroutine.yield(...) end)(unpack(t))}",
-        MANY + "return setmetatable({}, {__call = function(self, ...) return {...} end})(unpack(t))",
+        MANY
+            + "return setmetatable({}, {__call = function(self, ...) return {...} end})(unpack(t))",
         "local function f(n, s) return n == 0 and s or (s:gsub('.+', function(x) return f(n - 1, x) end)) end return f(12, 'a')"
       })
   void valuesThatArePassedOnTheStackSurvive(String script) {
@@ -72,7 +73,9 @@ final class ScriptMemorySearchTest {
     assertThat(results(FeatureLevel.NEWEST, argv, limits)).as(Ascii.text(argv[1])).hasSize(1);
   }
 
-  /** The unlimited result, and those with this many limits from the lowest that fits the garbage. */
+  /**
+   * The unlimited result, and those with this many limits from the lowest that fits the garbage.
+   */
   private static Set<String> results(int level, byte[][] script, int limits) {
     BudgetedShard shard = BudgetedShard.atLevel(level);
     long lowest = 20_000;

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.coordinator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -14,7 +15,15 @@ import org.junit.jupiter.api.AfterEach;
 
 /** Base of scenarios with the keys b, c and a, which are on the first, second and third shard. */
 abstract class ClusterScenarios {
-  final SimulatedCluster cluster = new SimulatedCluster();
+  final SimulatedCluster cluster;
+
+  ClusterScenarios() {
+    this(FeatureLevel.NEWEST);
+  }
+
+  ClusterScenarios(int featureLevel) {
+    cluster = new SimulatedCluster(featureLevel);
+  }
 
   @AfterEach
   void stopClients() {

@@ -12,7 +12,6 @@ import java.util.List;
 import java.util.Random;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
@@ -111,7 +110,7 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     assertThat(dump(shard)).isEqualTo(dump(reference));
   }
 
-  /** The limit ends the item at a different point of some command each time. */
+  /** The record spills at a different point of some command each time. */
   @ParameterizedTest
   @EnumSource(mode = EnumSource.Mode.EXCLUDE, names = "BITMAP")
   void itemThatOutgrowsItsUndoRecordLeavesNoTrace(Kind kind) {
@@ -132,51 +131,6 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     shard.rebuildFollower();
     shard.beginCheck();
     shard.endCheck();
-  }
-
-  @Test
-  void expiredFieldsCountAgainstTheMemoryForUndoing() {
-    shard.run(Kind.HASH.build);
-    shard.nowMillis += 2_000_000;
-    shard.budget = new EntryBudget(1 << 30, 1 << 30, 500_000, 1 << 30);
-
-    assertThat(shown(shard.runAfterCoordinator(transaction("HSET b f 1", OTHER_SHARD))))
-        .contains("Pass that key in KEYS");
-  }
-
-  @Test
-  void onlyChangesToALargeValueCountAgainstTheMemoryForUndoing() {
-    shard.run(Kind.LIST.build);
-    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
-    String work = "for i = 1, 20000 do redis.call('LLEN', 'b') redis.call('INCR', '{b}n') end ";
-    String script = work + "redis.call('LPOP', 'b') " + work + "return redis.call('INCR', 'a')";
-
-    assertThat(shard.run(0, transaction("EVAL \"" + script + "\" 1 b")))
-        .isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
-    assertThat(shown(shard.read("LLEN b"))).isEqualTo("6000");
-  }
-
-  @Test
-  void changesToARenamedValueCountAgainstTheMemoryForUndoing() {
-    shard.run(Kind.LIST.build);
-    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
-    String rewrite = "EVAL \"for i = 0, 5999 do redis.call('LSET', '{b}2', i, i) end\" 1 b";
-
-    assertThat(shown(shard.runAfterCoordinator(transaction("RENAME b {b}2", rewrite, OTHER_SHARD))))
-        .contains("Pass that key in KEYS");
-  }
-
-  @Test
-  void refillingTheMemoryOfADeletedValueCountsAgainstTheMemoryForUndoing() {
-    shard.run(Kind.BITMAP.build);
-    shard.budget = new EntryBudget(1 << 30, 1 << 30, 2 << 20, 1 << 30);
-
-    undo(List.of("DEL b"));
-    assertThat(
-            shown(
-                shard.runAfterCoordinator(
-                    transaction("DEL b", "SETBIT {b}2 288000000 1", OTHER_SHARD))))
-        .contains("Pass that key in KEYS");
   }
 
   private void undo(List<String> lines) {

@@ -29,6 +29,7 @@ import java.util.Map;
 import java.util.Random;
 import java.util.Set;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -48,10 +49,15 @@ final class LimitSearchTest {
 
   private static final String QUEUE = "{k}sentinel";
 
-  /** Uses ARGV[1] steps. A script ignores the errors of the commands that follow their lengths. */
+  /**
+   * Uses about ARGV[1] steps. It then calls the commands that follow their lengths, and ignores
+   * errors.
+   */
   private static final String CALL_ALL =
       """
-      for i = 1, ARGV[1] do end
+      local costly = string.rep('!', ARGV[1] > '1' and 7900 or 0)
+      for i = 1, ARGV[1] / 1000 do tonumber(costly, 2) end
+      for i = 1, ARGV[1] % 1000 do end
       local replies, i = {}, 2
       while ARGV[i] do
         replies[#replies + 1] = redis.pcall(unpack(ARGV, i + 1, i + ARGV[i]))
@@ -59,6 +65,9 @@ final class LimitSearchTest {
       end
       return replies
       """;
+
+  /** The argument with which that script uses the whole limit. */
+  private static final long ALL_STEPS = findAllSteps();
 
   enum Limit {
     FREE_MEMORY,
@@ -90,7 +99,7 @@ final class LimitSearchTest {
   @ParameterizedTest
   @EnumSource
   void onOneShard(Limit limit) {
-    for (List<byte[][]> commands : SampleCommands.of(TABLE, random)) {
+    for (List<byte[][]> commands : sequences(limit)) {
       Observed shard = new Observed(SimulatedShard.standalone(), limit);
       Observed reference = new Observed(SimulatedShard.standalone(), limit);
       boolean plain = limit == Limit.REPLY_AT_ORIGIN || random.nextBoolean();
@@ -117,7 +126,7 @@ final class LimitSearchTest {
     }
     for (long amount = 0; ; amount = next(amount)) {
       String request = "%s %s with %s of %d".formatted(form, lines(commands), limit, amount);
-      long usedSteps = limit == Limit.STEPS ? Math.max(1, MAX_STEPS - 1500 - amount) : 0;
+      long usedSteps = limit == Limit.STEPS ? Math.max(1, ALL_STEPS - amount) : 0;
       BatchItem item = item(form, commands, usedSteps);
       Reply reply = shard.run(item, plain, limit, amount);
       boolean stopped = isLimitError(reply) && amount < MAX_STEPS * 16;
@@ -125,7 +134,8 @@ final class LimitSearchTest {
         stops++;
         assertThat(shard.effects).as(request).isEmpty();
       }
-      BatchItem unlimited = stopped ? transaction(List.of()) : item(form, commands, Math.min(usedSteps, 1));
+      BatchItem unlimited =
+          stopped ? transaction(List.of()) : item(form, commands, Math.min(usedSteps, 1));
       Reply expected = reference.run(unlimited, plain, limit, PLENTY);
       assertThat(shard.state()).as(request).isEqualTo(reference.state());
       if (!stopped) {
@@ -143,11 +153,14 @@ final class LimitSearchTest {
   @ParameterizedTest
   @EnumSource(names = {"FREE_MEMORY", "GROWTH", "REPLIES"})
   void onThreeShards(Limit limit) {
-    for (List<byte[][]> commands : SampleCommands.of(TABLE, random)) {
+    for (List<byte[][]> commands : sequences(limit)) {
       try (SimulatedCluster cluster = new SimulatedCluster();
           SimulatedCluster reference = new SimulatedCluster()) {
         List<byte[][]> spread =
-            commands.stream().filter(LimitSearchTest::isRepeatable).map(LimitSearchTest::withoutTags).toList();
+            commands.stream()
+                .filter(LimitSearchTest::isRepeatable)
+                .map(LimitSearchTest::withoutTags)
+                .toList();
         for (List<byte[][]> part : parts(spread)) {
           Form form = random.nextBoolean() ? Form.SCRIPT : Form.TRANSACTION;
           search(limit, form + " " + lines(part), item(form, part, 0), cluster, reference);
@@ -158,7 +171,11 @@ final class LimitSearchTest {
   }
 
   private void search(
-      Limit limit, String line, BatchItem item, SimulatedCluster cluster, SimulatedCluster reference) {
+      Limit limit,
+      String line,
+      BatchItem item,
+      SimulatedCluster cluster,
+      SimulatedCluster reference) {
     String before = keysAndEvents(cluster);
     for (long amount = 0; ; amount = next(next(amount))) {
       String request = "%s with %s of %d".formatted(line, limit, amount);
@@ -168,7 +185,9 @@ final class LimitSearchTest {
       cluster.smallMemoryBytes = limit == Limit.REPLIES ? amount : PLENTY;
       Reply reply = cluster.route(item);
       if (!isLimitError(reply) || amount > MAX_STEPS * 16) {
-        assertThat(Notation.inline(reply)).as(request).isEqualTo(Notation.inline(reference.route(item)));
+        assertThat(Notation.inline(reply))
+            .as(request)
+            .isEqualTo(Notation.inline(reference.route(item)));
         assertThat(keysAndEvents(cluster)).as(request).isEqualTo(keysAndEvents(reference));
         return;
       }
@@ -184,6 +203,25 @@ final class LimitSearchTest {
   }
 
   // ---------------------------------------------------------------- requests
+
+  /** The limits divide the sequences among them, in a way that depends on the seed. */
+  private List<List<byte[][]>> sequences(Limit limit) {
+    List<List<byte[][]>> all = SampleCommands.of(TABLE, random);
+    return IntStream.range(0, all.size())
+        .filter(i -> Limit.values()[i % Limit.values().length] == limit)
+        .mapToObj(all::get)
+        .toList();
+  }
+
+  private static long findAllSteps() {
+    Observed shard = new Observed(SimulatedShard.standalone(), Limit.STEPS);
+    long steps = 0;
+    for (long more = MAX_STEPS; more > 0; more /= 2) {
+      BatchItem item = new BatchItem.Single(callAll("EVAL", CALL_ALL, steps + more, List.of()));
+      steps += isLimitError(shard.run(item, false, Limit.STEPS, PLENTY)) ? 0 : more;
+    }
+    return steps;
+  }
 
   private long next(long amount) {
     return amount + 1 + random.nextLong(2 * amount + 100);
@@ -203,7 +241,8 @@ final class LimitSearchTest {
     if (commands.size() == 1 && limit != Limit.STEPS && !first.has(CommandFlag.BLOCKING)) {
       return Form.COMMAND;
     }
-    return commands.stream().anyMatch(argv -> requireNonNull(TABLE.find(argv)).has(CommandFlag.NOSCRIPT))
+    return commands.stream()
+            .anyMatch(argv -> requireNonNull(TABLE.find(argv)).has(CommandFlag.NOSCRIPT))
         ? Form.TRANSACTION
         : Form.values()[1 + random.nextInt(Form.values().length - 1)];
   }
@@ -250,7 +289,9 @@ final class LimitSearchTest {
   }
 
   private static byte[][] withoutTags(byte[][] argv) {
-    return Stream.of(argv).map(each -> Ascii.bytes(Ascii.text(each).replace("{k}", "k"))).toArray(byte[][]::new);
+    return Stream.of(argv)
+        .map(each -> Ascii.bytes(Ascii.text(each).replace("{k}", "k")))
+        .toArray(byte[][]::new);
   }
 
   private static boolean isRepeatable(byte[][] argv) {
@@ -303,15 +344,18 @@ final class LimitSearchTest {
       this.shard = shard;
       String steps = "" + (limit == Limit.STEPS ? MAX_STEPS : 20 * MAX_STEPS);
       String library =
-          "#!lua name=lib\nredis.register_function('all', function(KEYS, ARGV) " + CALL_ALL + " end)";
+          "#!lua name=lib\nredis.register_function('all', function(KEYS, ARGV) "
+              + CALL_ALL
+              + " end)";
       shard.apply(new LogEntry.Settle(shard.nowMillis, 1, Map.of("command-max-steps", steps)));
       shard.apply(
-          new LogEntry.Libraries(
-              shard.nowMillis, 1, List.of(ByteString.copyFromUtf8(library))));
+          new LogEntry.Libraries(shard.nowMillis, 1, List.of(ByteString.copyFromUtf8(library))));
       assertThat(shard.run("BLPOP " + QUEUE + " 0")).isInstanceOf(Reply.Waits.class);
       shard.onChanges =
           changes ->
-              changes.getChangesList().forEach(each -> effects.add(each.getCommands().toStringUtf8()));
+              changes
+                  .getChangesList()
+                  .forEach(each -> effects.add(each.getCommands().toStringUtf8()));
     }
 
     /** A single command that fails keeps the expirations that it has caused. */

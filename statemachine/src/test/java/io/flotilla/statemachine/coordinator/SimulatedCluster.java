@@ -112,7 +112,7 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
   long elapsedMillis;
 
   long waitingMemoryBytes = Long.MAX_VALUE;
-  int featureLevel = FeatureLevel.NEWEST;
+  int featureLevel;
   long smallMemoryBytes = 1 << 20;
   long maxCommandBytes = 64 << 20;
   boolean separatesSlots;
@@ -124,10 +124,15 @@ public final class SimulatedCluster implements Placement, AutoCloseable {
 
   /** Creates the shards, with a third of the slots each. */
   public SimulatedCluster() {
+    this(FeatureLevel.NEWEST);
+  }
+
+  SimulatedCluster(int featureLevel) {
+    this.featureLevel = featureLevel;
     for (int i = 0; i < 3; i++) {
       int first = i * HashSlot.COUNT / 3;
       int end = (i + 1) * HashSlot.COUNT / 3;
-      members.add(new SimulatedShard(i, first, end - 1));
+      members.add(new SimulatedShard(i, first, end - 1, featureLevel));
       Arrays.fill(owners, first, end, members.getLast());
     }
   }

@@ -78,14 +78,14 @@ public final class SimulatedShard {
   private long index;
   private long number;
 
-  SimulatedShard(int shardNumber, int firstSlot, int lastSlot) {
+  SimulatedShard(int shardNumber, int firstSlot, int lastSlot, int featureLevel) {
     id = new ShardId(Integer.toString(shardNumber).repeat(40));
     isSplit = lastSlot - firstSlot + 1 < HashSlot.COUNT;
     leader = newReplica();
     follower = newReplica();
     observeLeader();
     apply(new LogEntry.Genesis(nowMillis, HASH));
-    apply(new LogEntry.Raise(nowMillis, FeatureLevel.NEWEST));
+    apply(new LogEntry.Raise(nowMillis, featureLevel));
     apply(new LogEntry.Own(nowMillis, List.of(new LogEntry.SlotRange(firstSlot, lastSlot, 1))));
     apply(new LogEntry.OpenSender(nowMillis, NODE, 1));
     sender = index;
@@ -93,7 +93,7 @@ public final class SimulatedShard {
 
   /** A shard that owns all slots, for use as a reference model. */
   public static SimulatedShard standalone() {
-    return new SimulatedShard(9, 0, HashSlot.COUNT - 1);
+    return new SimulatedShard(9, 0, HashSlot.COUNT - 1, FeatureLevel.NEWEST);
   }
 
   private ShardStateMachine newReplica() {

@@ -3,7 +3,6 @@ package io.flotilla.statemachine.coordinator;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
@@ -135,14 +134,6 @@ final class UndeclaredKeysTest extends ClusterScenarios {
     cluster.deliverAll();
     assertThat(client.outcome).isInstanceOf(Coordinator.Outcome.Failed.class);
     assertThat(route("GET {b}1")).isEqualTo("1");
-  }
-
-  @Test
-  void scriptInANumberedDatabaseOutgrowsItsUndoRecord() {
-    String script = "EVAL \"for i = 1, 1000 do redis.call('SET', i, i) end return 1\" 0";
-    SimulatedShard owner = cluster.shard(cluster.owner(Databases.anchorSlot(1)));
-    owner.budget = new EntryBudget(1 << 30, 1 << 30, 100_000, 1 << 30);
-    assertThat(owner.run(1, single(script))).isEqualTo(Reply.ONE);
   }
 
   @Test

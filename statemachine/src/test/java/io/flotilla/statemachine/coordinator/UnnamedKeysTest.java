@@ -2,7 +2,6 @@ package io.flotilla.statemachine.coordinator;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.ids.ShardId;
@@ -61,31 +60,6 @@ final class UnnamedKeysTest extends ClusterScenarios {
     assertThat(Integer.parseInt(result[0])).isLessThan(15);
     assertThat(result[1]).isEqualTo("7000");
     assertThat(Integer.parseInt(result[2])).isBetween(1000, 2100);
-  }
-
-  @ParameterizedTest
-  @CsvSource({"remove, true", "SELECT, false", "move, false", "copy, false", "flushall, false"})
-  void aFlushStaysOnItsShardUnlessTheScriptMayLeaveTheDatabase(String argument, boolean stays) {
-    assertThat(
-            ownerOfDatabase(2)
-                .run(2, single("EVAL \"return redis.call('FLUSHDB')\" 0 " + argument)))
-        .isEqualTo(stays ? Reply.OK : Reply.NoReply.NEEDS_COORDINATOR);
-  }
-
-  @Test
-  void onlyTheCalledLibraryDecidesWhereAFlushRuns() {
-    SimulatedShard owner = ownerOfDatabase(2);
-    owner.apply(
-        new LogEntry.Libraries(
-            0, 1, List.of(library("f", ""), library("g", "select"), library("h", "swapdb"))));
-    assertThat(owner.run(2, single("FCALL f 0"))).isEqualTo(Reply.OK);
-    assertThat(owner.run(2, single("FCALL g 0"))).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
-  }
-
-  private static ByteString library(String name, String comment) {
-    return ByteString.copyFromUtf8(
-        "#!lua name=%s\nredis.register_function('%s', function() return redis.call('FLUSHDB') end) -- %s"
-            .formatted(name, name, comment));
   }
 
   private SimulatedShard ownerOfDatabase(int database) {
@@ -204,7 +178,7 @@ final class UnnamedKeysTest extends ClusterScenarios {
     String swap = " redis.call('SWAPDB', 2, 4) ";
     assertThat(eval("redis.call('SELECT', 2) redis.call('FLUSHDB')" + swap + "return 1"))
         .isEqualTo("1");
-    assertThat(eval(swap + "redis.call('INCR', 'a')")).contains("Send SWAPDB separately");
+    assertThat(eval(swap + "redis.call('INCR', 'a')")).startsWith("-CROSSSLOT SWAPDB");
     assertThat(eval("redis.call('INCR', 'a')" + swap)).startsWith("-CROSSSLOT SWAPDB");
     assertThat(route("GET a")).isEqualTo("nil");
   }

@@ -14,8 +14,8 @@ import org.jspecify.annotations.Nullable;
  * are free.
  *
  * <p>Registers above the top of each stack are not counted. Most hold stale values of returned
- * functions, and must be cleared so that the JVM can collect those too. But an allocation can happen
- * while arguments or results are passed in them, so that waits for the next instruction.
+ * functions, and must be cleared so that the JVM can collect those too. But an allocation can
+ * happen while arguments or results are passed in them, so that waits for the next instruction.
  */
 final class LiveMemoryCounter {
   private final Budget budget;

@@ -45,7 +45,8 @@ final class PathParser {
 
   static List<Segment> parse(byte[] text, boolean legacy, JsonBudget budget) {
     if (text.length > MAX_PATH_BYTES) {
-      throw CommandException.ofLimit(Reply.error("ERR path is longer than " + MAX_PATH_BYTES + " bytes"));
+      throw CommandException.ofLimit(
+          Reply.error("ERR path is longer than " + MAX_PATH_BYTES + " bytes"));
     }
     budget.work((long) STEPS_PER_BYTE * text.length);
     budget.memory((long) MEMORY_PER_BYTE * text.length);
