@@ -35,10 +35,12 @@ public final class SampleCommands {
         .toList();
   }
 
+  /** Omits the commands that reveal whether a stopped EVAL has cached its script. */
   private static boolean isValid(CommandTable table, byte[][] argv) {
     Command command = table.find(argv);
     return command != null
         && command.acceptsCount(argv.length)
+        && !command.fullName().matches("evalsha.*|script\\|exists")
         && (command.body() instanceof Command.Body.Write
             || command.body() instanceof Command.Body.Read);
   }
