@@ -18,7 +18,6 @@ import java.util.function.Predicate;
  */
 final class AclUserEdit {
   private final Predicate<String> isCommand;
-  private final boolean hasPlainPorts;
   private final Set<String> hashes = new LinkedHashSet<>();
   private final List<Selector> selectors = new ArrayList<>();
   private final DatabaseRules databases = new DatabaseRules();
@@ -26,8 +25,7 @@ final class AclUserEdit {
   private boolean noPassword;
   private boolean sanitizes;
 
-  private AclUserEdit(Predicate<String> isCommand, boolean hasPlainPorts) {
-    this.hasPlainPorts = hasPlainPorts;
+  private AclUserEdit(Predicate<String> isCommand) {
     this.isCommand = isCommand;
   }
 
@@ -36,11 +34,11 @@ final class AclUserEdit {
    * error text if a rule is invalid.
    */
   static AclUser apply(
-      AclUser before, List<String> args, Predicate<String> isCommand, boolean hasPlainPorts) {
+      AclUser before, List<String> args, Predicate<String> isCommand) {
     if (Selector.hasSpaces(before.name())) {
       throw new CommandException("ERR Usernames can't contain spaces or null characters");
     }
-    AclUserEdit edit = new AclUserEdit(isCommand, hasPlainPorts);
+    AclUserEdit edit = new AclUserEdit(isCommand);
     edit.copyFrom(before);
     for (String rule : joinSelectors(args)) {
       try {
@@ -50,7 +48,7 @@ final class AclUserEdit {
             "ERR Error in ACL SETUSER modifier '" + rule + "': " + e.getMessage());
       }
     }
-    edit.databases.check(hasPlainPorts);
+    edit.databases.check();
     return new AclUser(
         edit.enabled,
         edit.noPassword,
@@ -131,7 +129,7 @@ final class AclUserEdit {
         selector.addRule(rule, isCommand);
       }
     }
-    ownDatabases.check(hasPlainPorts);
+    ownDatabases.check();
     return selector;
   }
 

@@ -16,7 +16,6 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.MetadataLimits;
-import io.flotilla.statemachine.metadata.PlainSplit;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -80,13 +79,7 @@ public final class ClusterUsers {
     return AclUserEdit.apply(
         changesPasswords ? before.withNodePassword(nodePassword.get()) : before,
         rules,
-        absent::isValidInCommand,
-        hasPlainPorts());
-  }
-
-  private boolean hasPlainPorts() {
-    MetadataState state = cluster.metadata();
-    return PlainSplit.hasPlainPorts(state.getFeatureLevel(), state.getNodesList());
+        absent::isValidInCommand);
   }
 
   /** The rules for the default user that are equivalent to setting {@code requirepass}. */
@@ -199,8 +192,7 @@ public final class ClusterUsers {
         AclUserEdit.apply(
             AclUser.newUser(name),
             tokens.subList(2, tokens.size()),
-            absent::isValidInFile,
-            hasPlainPorts());
+            absent::isValidInFile);
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
         || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
             > MetadataLimits.MAX_VALUE_BYTES) {

@@ -1,14 +1,13 @@
 package io.flotilla.node.acl;
 
 import io.flotilla.statemachine.command.CommandException;
-import java.util.Arrays;
 import java.util.Locale;
 import java.util.regex.Pattern;
 
 /**
  * Valkey's database rules in one selector: {@code alldbs}, {@code resetdbs} and {@code db=0,1}.
- * They are not enforced, so a selector must allow every database that clients can use: database 0
- * or, in a cluster with plain ports, all. Ignoring any other rule would grant access.
+ * They are not enforced, so a selector must allow all databases. Ignoring any other rule would
+ * grant access, at the latest when the cluster gets a plain port.
  */
 final class DatabaseRules {
   private static final Pattern LIST = Pattern.compile("db=[0-9][0-9,]*");
@@ -26,21 +25,14 @@ final class DatabaseRules {
     return true;
   }
 
-  /** Throws a {@link CommandException} unless the rules allow every database in use. */
-  void check(boolean hasPlainPorts) {
-    if (hasPlainPorts && !current.equals("alldbs")) {
+  /** Throws a {@link CommandException} unless the rules allow every database. */
+  void check() {
+    if (!current.equals("alldbs")) {
       throw new CommandException(
           "ERR Error in ACL SETUSER modifier '"
               + current
-              + "': Users cannot be limited to some of the plain port's databases. Use 'alldbs'"
-              + " with key patterns instead");
-    }
-    if (!current.equals("alldbs") && !Arrays.asList(current.split("[=,]", -1)).contains("0")) {
-      throw new CommandException(
-          "ERR Error in ACL SETUSER modifier '"
-              + current
-              + "': A cluster has only database 0. Allow it with 'alldbs', or remove the user or"
-              + " selector");
+              + "': Users cannot be limited to some databases. Use 'alldbs' with key patterns"
+              + " instead");
     }
   }
 }

@@ -7,13 +7,10 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.proto.admin.ImportUsersResponse;
-import io.flotilla.proto.metadata.Endpoint;
-import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandSpec;
-import io.flotilla.statemachine.command.FeatureLevel;
 import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -51,7 +48,7 @@ final class Redis8RulesTest {
         """
         user u on sanitize-payload #148de9c5a7a44d19e56cd9ae1a554bf67847afb0c58f6e12fa29ac7ddfca9940 ~* resetchannels -@all +@array -arset +vadd +vsim -hotkeys|get (%R~x resetchannels -@all +@read)
         user default on nopass sanitize-payload ~* &* alldbs +@all
-        user v on sanitize-payload resetchannels db=0,1 -@all +get (resetchannels alldbs -@all +ping)
+        user v on sanitize-payload resetchannels alldbs -@all +get (resetchannels alldbs -@all +ping)
         """;
 
     assertThat(unmatched(load(file))).containsExactly("u +@array -arset +vadd +vsim");
@@ -94,23 +91,13 @@ final class Redis8RulesTest {
   }
 
   @Test
-  void selectorWithoutDatabaseZeroIsRejected() {
-    for (String rules : List.of("resetdbs", "db=1,10", "db=0 db=1", "(db=1 +get)")) {
+  void aLimitOnDatabasesIsRejectedEvenWithoutPlainPorts() {
+    for (String rules : List.of("resetdbs", "db=0", "db=0,1", "alldbs db=1", "(db=0 +get)")) {
       assertThatThrownBy(() -> load("user u on ~* +@all " + rules))
-          .hasMessageContaining("only database 0");
+          .hasMessageContaining("Users cannot be limited");
     }
-    assertThat(load("user u resetdbs db=0").getUsersList()).containsExactly("u");
-  }
-
-  @Test
-  void plainPortRestrictsDatabaseRulesOnlyFromItsFeatureLevel() {
-    Node withPlainPort = Node.newBuilder().setPlain(Endpoint.getDefaultInstance()).build();
-    node.cluster.seen = state -> state.setNodes(0, withPlainPort);
     assertThat(client.call("ACL SETUSER u db=0")).contains("Users cannot be limited");
-
-    node.cluster.seen =
-        state -> state.setNodes(0, withPlainPort).setFeatureLevel(FeatureLevel.PLAIN_CLIENTS - 1);
-    client.expect("ACL SETUSER u db=0", "OK");
+    assertThat(load("user u resetdbs alldbs").getUsersList()).containsExactly("u");
   }
 
   @Test

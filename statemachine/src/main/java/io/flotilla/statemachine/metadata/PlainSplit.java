@@ -47,7 +47,7 @@ public final class PlainSplit {
   private PlainSplit() {}
 
   /** Whether any of these nodes serves plain clients at this feature level. */
-  public static boolean hasPlainPorts(int featureLevel, Collection<Node> nodes) {
+  private static boolean hasPlainPorts(int featureLevel, Collection<Node> nodes) {
     return featureLevel >= FeatureLevel.PLAIN_CLIENTS && nodes.stream().anyMatch(Node::hasPlain);
   }
 
