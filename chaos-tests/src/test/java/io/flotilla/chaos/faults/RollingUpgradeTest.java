@@ -43,7 +43,7 @@ import org.junit.jupiter.params.provider.CsvSource;
  */
 @Tag("cluster")
 final class RollingUpgradeTest {
-  private static final int RELEASED_LEVEL = 5;
+  private static final int RELEASED_LEVEL = 6;
   private static final int SEARCH_LEVEL = 5;
   private static final int ARCHIVE_LEVEL = 4;
   private static final int NODES = 3;
@@ -60,17 +60,17 @@ final class RollingUpgradeTest {
 
   @Test
   void lastReleaseNodesUpgradeAndDowngradeUntilFinalized() throws Exception {
-    upgradeFrom("a4f52948", RELEASED_LEVEL, false);
+    upgradeFrom("21c99064", RELEASED_LEVEL, false);
   }
 
   @Test
   @Tag("soak")
   void lastReleaseDowngradesUntilFinalizedAndKeepsItsArchive() throws Exception {
-    upgradeFrom("a4f52948", RELEASED_LEVEL, true);
+    upgradeFrom("21c99064", RELEASED_LEVEL, true);
   }
 
   @ParameterizedTest
-  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3", "7452437d, 4"})
+  @CsvSource({"e28f21d, 2", "eaa9d8c9, 3", "7452437d, 4", "a4f52948, 5"})
   @Tag("soak")
   void wholeClusterDowngradesUntilFinalized(String release, int level) throws Exception {
     upgradeFrom(release, level, true);
