@@ -10,6 +10,7 @@ import io.flotilla.chaos.history.History;
 import io.flotilla.chaos.history.Operation;
 import io.flotilla.chaos.resp.RespValue;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.List;
 import java.util.Queue;
 import java.util.Set;
@@ -18,15 +19,17 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
 /**
  * Search workload: registers are hashes that are read only through FT.SEARCH, and must be
  * linearizable. Every search for a constant set of documents must list each exactly once, although
- * they are rewritten and their slots move.
+ * they are rewritten and their slots move. Across shards, SCAN must find them all too, and searches
+ * and KEYS must list each of the {@link RenamedDocuments} once.
  */
-public final class SearchWorkload implements Workload {
+public final class SearchWorkload implements CrossShardWorkload {
   /** Enough for a move of a hundred slots to include some. */
   private static final int CONSTANT_DOCUMENTS = 500;
 
@@ -39,6 +42,8 @@ public final class SearchWorkload implements Workload {
   /** The only temporary error without a code. */
   private static final RespValue.Failure TIMEOUT =
       new RespValue.Failure("Timeout limit was reached");
+
+  private static final RespValue.Failure NO_SUCH_KEY = new RespValue.Failure("ERR no such key");
 
   /** Sends a command to the presumed owner of a key. */
   interface Transport {
@@ -55,6 +60,8 @@ public final class SearchWorkload implements Workload {
   private final Queue<String> wrongListings = new ConcurrentLinkedQueue<>();
   private final History<Register.Action, Long> registers;
   private final History<String, Long> constants;
+  private final RenamedDocuments renamed;
+  private boolean spansShards;
 
   /** The committed log check models no hashes, so the requests are not recorded for it. */
   public SearchWorkload(String run, AtomicInteger processes) {
@@ -75,6 +82,7 @@ public final class SearchWorkload implements Workload {
             .toList();
     this.registers = new History<>(processes);
     this.constants = new History<>(processes);
+    this.renamed = new RenamedDocuments(index + ":renamed:");
   }
 
   @Override
@@ -87,6 +95,16 @@ public final class SearchWorkload implements Workload {
     return 3;
   }
 
+  @Override
+  public void spanShards() {
+    spansShards = true;
+  }
+
+  @Override
+  public Collection<String> keys() {
+    return renamed.keys();
+  }
+
   /** Creates the index last, so that the first documents are indexed by reconciliation. */
   @Override
   public void setUp(ClientWorker worker) {
@@ -94,6 +112,11 @@ public final class SearchWorkload implements Workload {
       // The first attempt may only discover the key's node, and needs no backoff.
       if (!(rewrite(worker, key) instanceof Completion.Ok<Long>)
           && !Retries.untilOk(() -> rewrite(worker, key))) {
+        throw new AssertionError("cannot write " + key);
+      }
+    }
+    for (String key : spansShards ? renamed.initialKeys() : List.<String>of()) {
+      if (!Retries.untilOk(() -> store(worker, key, RenamedDocuments.TAG, 0))) {
         throw new AssertionError("cannot write " + key);
       }
     }
@@ -126,6 +149,10 @@ public final class SearchWorkload implements Workload {
 
   @Override
   public void step(ClientWorker worker) {
+    if (spansShards && worker.random().nextBoolean()) {
+      stepAcrossShards(worker);
+      return;
+    }
     String key = keys.nextSearchable(worker);
     usedKeys.add(key);
     switch (worker.random().nextInt(worker.isReadOnly() ? 6 : 12)) {
@@ -135,6 +162,77 @@ public final class SearchWorkload implements Workload {
       case 7 -> write(worker, key, ABSENT);
       default -> write(worker, key, values.incrementAndGet());
     }
+  }
+
+  private void stepAcrossShards(ClientWorker worker) {
+    switch (worker.random().nextInt(worker.isReadOnly() ? 5 : 16)) {
+      case 0 -> scan(worker);
+      case 1, 2 ->
+          listRenamed(
+              worker,
+              "KEYS",
+              0,
+              () -> transport.send(worker, anyConstantKey(worker), "KEYS", renamed.pattern()));
+      case 3, 4 ->
+          listRenamed(
+              worker, "FT.SEARCH", 1, () -> search(worker, RenamedDocuments.TAG, "NOCONTENT"));
+      default -> rename(worker, renamed.rename(worker.random()));
+    }
+  }
+
+  private void rename(ClientWorker worker, String[] command) {
+    worker.perform(
+        constants,
+        String.join(" ", command),
+        () -> {
+          Completion<RespValue> sent = transport.send(worker, command[1], command);
+          return sent.equals(new Completion.Ok<>(NO_SUCH_KEY))
+              ? new Completion.Ok<>(new RespValue.Null())
+              : sent;
+        },
+        reply -> 0L);
+  }
+
+  /** Checks a listing whose keys start at this element of its reply. */
+  private void listRenamed(
+      ClientWorker worker, String command, int firstKey, Supplier<Completion<RespValue>> send) {
+    worker.perform(
+        constants,
+        command + " for the renamed documents",
+        send,
+        reply -> {
+          List<RespValue> all = elements(reply);
+          renamed.check(command, all.subList(firstKey, all.size())).ifPresent(wrongListings::add);
+          return listings.incrementAndGet();
+        });
+  }
+
+  /** Gets each page from the node of a random key, and gives up at an error. */
+  private void scan(ClientWorker worker) {
+    Set<String> missing = new TreeSet<>(constantKeys);
+    long cursor = 0;
+    do {
+      String[] command = {
+        "SCAN", Long.toString(cursor), "MATCH", index + ":constant:*", "COUNT", "5000"
+      };
+      Completion<Long> page =
+          worker.perform(
+              constants,
+              "SCAN " + cursor,
+              () -> transport.send(worker, anyConstantKey(worker), command),
+              reply -> {
+                elements(elements(reply).getLast()).forEach(key -> missing.remove(text(key)));
+                return Long.parseLong(text(elements(reply).getFirst()));
+              });
+      if (!(page instanceof Completion.Ok<Long> next)) {
+        return;
+      }
+      cursor = next.result();
+    } while (cursor != 0);
+    if (!missing.isEmpty()) {
+      wrongListings.add("search: SCAN missed " + missing);
+    }
+    listings.incrementAndGet();
   }
 
   private void write(ClientWorker worker, String key, long value) {
@@ -248,7 +346,7 @@ public final class SearchWorkload implements Workload {
 
   @Override
   public String summary() {
-    return listings + " listings of the constant documents";
+    return listings + " checked listings";
   }
 
   @Override

@@ -26,7 +26,9 @@ final class SearchWorkloadTest {
     OMITS_DOCUMENT,
     REPEATS_DOCUMENT,
     MISCOUNTS,
-    REPEATS_REGISTER
+    REPEATS_REGISTER,
+    SHOWS_HALF_A_RENAME,
+    SKIPS_A_PAGE
   }
 
   @Test
@@ -41,7 +43,9 @@ final class SearchWorkloadTest {
     "OMITS_DOCUMENT, missing: [run:search:constant:99]",
     "REPEATS_DOCUMENT, repeated or unknown: [run:search:constant:99]",
     "MISCOUNTS, counted 501 of 500",
-    "REPEATS_REGISTER, returned Array"
+    "REPEATS_REGISTER, returned Array",
+    "SHOWS_HALF_A_RENAME, did not list each renamed document once",
+    "SKIPS_A_PAGE, SCAN missed"
   })
   void bugIsReported(Bug bug, String violation) {
     assertThat(violations(bug)).first().asString().contains(violation);
@@ -60,11 +64,12 @@ final class SearchWorkloadTest {
           }
         };
     FakeIndex index = new FakeIndex(bug, new TreeMap<>());
-    Workload workload =
+    SearchWorkload workload =
         new SearchWorkload(
             "run",
             new AtomicInteger(),
             (worker, key, command) -> new Completion.Ok<>(index.call(command)));
+    workload.spanShards();
     Random random = new Random(1);
     try (RawClient unused = new RawClient(List.of(), Duration.ZERO, random, new Transcript())) {
       workload.setUp(new ClientWorker(0, unused, random, listener));
@@ -96,6 +101,21 @@ final class SearchWorkloadTest {
         case "DEL" ->
             new RespValue.Number(
                 bug != Bug.IGNORES_DELETIONS && documents.remove(key) != null ? 1 : 0);
+        case "RENAME" -> {
+          Document moved =
+              bug == Bug.SHOWS_HALF_A_RENAME ? documents.get(key) : documents.remove(key);
+          if (moved == null) {
+            yield new RespValue.Failure("ERR no such key");
+          }
+          documents.put(command[2], moved);
+          yield new RespValue.Simple("OK");
+        }
+        case "KEYS" -> matching(key, 0);
+        case "SCAN" ->
+            new RespValue.Array(
+                List.of(
+                    new RespValue.Bulk("0"),
+                    matching(command[3], bug == Bug.SKIPS_A_PAGE ? 10 : 0)));
         default -> {
           List<String> keys =
               documents.entrySet().stream()
@@ -105,6 +125,15 @@ final class SearchWorkloadTest {
           yield new RespValue.Array(command[3].equals("NOCONTENT") ? listing(keys) : values(keys));
         }
       };
+    }
+
+    private RespValue matching(String pattern, int skipped) {
+      return new RespValue.Array(
+          documents.keySet().stream()
+              .filter(key -> key.startsWith(pattern.replace("*", "")))
+              .skip(skipped)
+              .<RespValue>map(RespValue.Bulk::new)
+              .toList());
     }
 
     private List<RespValue> listing(List<String> keys) {

@@ -3,6 +3,7 @@ package io.flotilla.node.forwarding;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param cached whether its client caches what it reads
  * @param monitored whether its origin has MONITOR clients
  * @param scanSlots the slots to which a SCAN is restricted; null for all other commands
+ * @param stamping whether it is part of a listing that needs a stamp; from feature level 7 on
  * @param exceedsCoordinator see {@link BatchItem.Forwarded#exceedsCoordinator}
  */
 public record Call(
@@ -23,6 +25,7 @@ public record Call(
     boolean cached,
     boolean monitored,
     ClusterView.@Nullable SlotRange scanSlots,
+    Stamping stamping,
     boolean exceedsCoordinator) {
   /** The heap overhead of an argument, as a client's connection counts it. */
   private static final int ARGUMENT_BYTES = 24;
@@ -35,12 +38,12 @@ public record Call(
       boolean cached,
       boolean monitored,
       ClusterView.@Nullable SlotRange scanSlots) {
-    this(item, scope, usesKeys, cached, monitored, scanSlots, false);
+    this(item, scope, usesKeys, cached, monitored, scanSlots, Stamping.NONE, false);
   }
 
   /** This call after it has exceeded the limits of its coordinator. */
   Call exceedingCoordinator() {
-    return new Call(item, scope, usesKeys, cached, monitored, scanSlots, true);
+    return new Call(item, scope, usesKeys, cached, monitored, scanSlots, stamping, true);
   }
 
   /** This call with other arguments. */
@@ -49,7 +52,8 @@ public record Call(
   }
 
   Call withItem(BatchItem other) {
-    return new Call(other, scope, usesKeys, cached, monitored, scanSlots, exceedsCoordinator);
+    return new Call(
+        other, scope, usesKeys, cached, monitored, scanSlots, stamping, exceedsCoordinator);
   }
 
   /** A call that changes nothing and returns a null array: a transaction whose WATCH fails. */

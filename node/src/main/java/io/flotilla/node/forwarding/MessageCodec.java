@@ -25,6 +25,7 @@ import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.ReplyCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
@@ -82,6 +83,8 @@ final class MessageCodec {
   private static final int SCAN_SLOTS = 8;
   private static final int MONITORED = 16;
   private static final int EXCEEDS_COORDINATOR = 32;
+  private static final int STAMPED = 64;
+  private static final int IGNORES_LOCKS = 128;
 
   /** Upper bound on the fixed fields of a message, or of one of its elements. */
   static final int FIXED_BYTES = 32;
@@ -192,6 +195,8 @@ final class MessageCodec {
               | (call.cached() ? CACHED : 0)
               | (call.monitored() ? MONITORED : 0)
               | (call.exceedsCoordinator() ? EXCEEDS_COORDINATOR : 0)
+              | (call.stamping() == Stamping.NONE ? 0 : STAMPED)
+              | (call.stamping() == Stamping.AT_ONCE ? IGNORES_LOCKS : 0)
               | (slots == null ? 0 : SCAN_SLOTS));
       sink.u8(call.scope().database());
       if (slots != null) {
@@ -338,7 +343,15 @@ final class MessageCodec {
         (flags & CACHED) != 0,
         (flags & MONITORED) != 0,
         slots,
+        stampingOf(flags),
         (flags & EXCEEDS_COORDINATOR) != 0);
+  }
+
+  private static Stamping stampingOf(int flags) {
+    if ((flags & STAMPED) == 0) {
+      return Stamping.NONE;
+    }
+    return (flags & IGNORES_LOCKS) == 0 ? Stamping.AFTER_LOCKS : Stamping.AT_ONCE;
   }
 
   private static Message decodeResult(ByteSource source, boolean timed) {

@@ -16,6 +16,7 @@ import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.statemachine.acl.Denial;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.Meter;
@@ -26,6 +27,7 @@ import io.flotilla.statemachine.coordinator.Resolver;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transactions.Stamping;
 import io.flotilla.statemachine.transactions.StepCodec;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -458,6 +460,17 @@ final class ReceivedRun implements ConnectionListener {
               "ERR the command ran, but its reply of "
                   + size
                   + " bytes is too large for the heap and cannot be forwarded");
+    }
+
+    @Override
+    protected Stamping stamping() {
+      return call.stamping();
+    }
+
+    @Override
+    protected boolean scansBeyond(SlotSet served) {
+      ClusterView.SlotRange slots = call.scanSlots();
+      return slots != null && served.nextAbsent(slots.first()) <= slots.last();
     }
 
     @Override

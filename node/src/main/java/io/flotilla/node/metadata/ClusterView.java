@@ -1,6 +1,7 @@
 package io.flotilla.node.metadata;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.ids.ShardId;
@@ -317,7 +318,12 @@ public final class ClusterView {
       @Nullable NodeId preferredLeader,
       @Nullable NodeId recordedLeader,
       long epoch,
-      List<SlotRange> slots) {}
+      List<SlotRange> slots) {
+    /** Its slots as a set. */
+    public SlotSet slotSet() {
+      return SlotSet.of(slots, SlotRange::first, SlotRange::last);
+    }
+  }
 
   /** Cluster-wide settings, by name, with the version of the last change to any of them. */
   public record Settings(long version, SortedMap<String, String> values) {

@@ -42,6 +42,7 @@ import org.slf4j.LoggerFactory;
  *   node.identity   see {@link IdentityFile}
  *   node.distrust   exists only if a replica diverged from the majority; contains the reason
  *   node.history    see {@link HistoryFile}
+ *   node.slots      the slots that the node has led recently, which its SCAN covers
  *   applying/       one file per group: the entry that is being applied
  *   raft/           one directory per group
  *   search/         search indexes, which are rebuilt if they are missing
@@ -241,6 +242,11 @@ public final class DataDirectory implements AutoCloseable {
   /** Where replicas record the entry that they are applying. */
   public Path applyMarkers() {
     return directory.resolve(APPLYING);
+  }
+
+  /** The file with the slots that the node has led recently, which may not exist. */
+  public Path ledSlots() {
+    return directory.resolve("node.slots");
   }
 
   /** The directory of the search indexes, which may not exist. */

@@ -5,6 +5,7 @@ import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderHints;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.LinkedHashSet;
 import java.util.Set;
@@ -21,6 +22,7 @@ public final class Router {
   private final ClusterViews views;
   private final LeaderHints hints;
   private final NodeId self;
+  private final LedSlots ledSlots = new LedSlots();
   private final Object lock = new Object();
   private Set<Runnable> waiting = new LinkedHashSet<>();
   private volatile RouteTable table = RouteTable.EMPTY;
@@ -52,6 +54,11 @@ public final class Router {
     return table;
   }
 
+  /** The slots that this node leads according to any recent table. */
+  public LedSlots ledSlots() {
+    return ledSlots;
+  }
+
   /** Sets the client address of another node that is ready, or null if none is known. */
   public void setServingPeer(ClusterView.@Nullable Endpoint peer) {
     servingPeer = peer;
@@ -78,7 +85,11 @@ public final class Router {
   public void refresh() {
     Set<Runnable> woken;
     synchronized (lock) { // otherwise an older table could replace a newer one
-      table = RouteTable.of(views.get(), hints::leader, self);
+      RouteTable next = RouteTable.of(views.get(), hints::leader, self);
+      ledSlots.update(
+          next.led().stream().map(ClusterView.Shard::slotSet).reduce(SlotSet.NONE, SlotSet::union),
+          System.nanoTime());
+      table = next;
       woken = waiting;
       waiting = new LinkedHashSet<>();
     }

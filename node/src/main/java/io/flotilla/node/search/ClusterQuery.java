@@ -1,11 +1,15 @@
 package io.flotilla.node.search;
 
+import static java.util.Objects.requireNonNull;
+
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.search.PendingParts.Callee;
 import io.flotilla.node.search.QueryCall.Part;
 import io.flotilla.node.search.ResultMemory.Reservation;
+import io.flotilla.node.transactions.Listings;
+import io.flotilla.node.transactions.Listings.Listing;
 import io.flotilla.node.work.Computation;
 import io.flotilla.search.common.DocumentAddress;
 import io.flotilla.search.query.QueryOptions;
@@ -19,6 +23,8 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.ListingStamp;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -26,6 +32,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
@@ -41,6 +48,7 @@ final class ClusterQuery {
   private static final int LENGTH_BYTES = 4;
 
   private final NodeSearch search;
+  private final @Nullable Listings listings;
   private final Index index;
   private final long version;
   private final byte[][] argv;
@@ -48,13 +56,23 @@ final class ClusterQuery {
   private final long startNanos = System.nanoTime();
   private long timeoutMillis = QueryOptions.DEFAULT_TIMEOUT_MILLIS;
 
-  /** Prepares a query on an index that was found in the current metadata or an earlier version. */
-  ClusterQuery(NodeSearch search, Index index, byte[][] argv, BooleanSupplier isAbandoned) {
+  /**
+   * Prepares a query on an index that was found in the current metadata or an earlier version.
+   *
+   * @param listings null if it may see part of a transaction across shards
+   */
+  ClusterQuery(
+      NodeSearch search,
+      @Nullable Listings listings,
+      Index index,
+      byte[][] argv,
+      BooleanSupplier isAbandoned) {
     if (Arrays.stream(argv).mapToLong(each -> LENGTH_BYTES + each.length).sum()
         > MAX_REQUEST_BYTES) {
       throw new CommandException("The query and its arguments are larger than 2 MiB");
     }
     this.search = search;
+    this.listings = listings;
     this.index = index;
     this.version = search.catalog().current().version();
     this.argv = argv;
@@ -123,8 +141,32 @@ final class ClusterQuery {
     }
   }
 
-  /** Returns parts that cover each slot once. Their views replace those of an earlier round. */
+  /** Repeats a round until it shows no part of a transaction. Mere counts only affect scores. */
   private List<Reply> ask(@Nullable Round round, OpenViews views, Attempt attempt) {
+    if (listings == null || !listings.isAvailable() || (round != null && !round.selects())) {
+      return askOnce(round, null, views, attempt);
+    }
+    long bytesBefore = attempt.memory().bytes();
+    try (Listing listing = listings.begin(index.id())) {
+      while (true) {
+        listing.beginAttempt().join();
+        List<Reply> results = askOnce(round, listing, views, attempt);
+        if (listing.endAttempt()) {
+          return results;
+        }
+        if (attempt.remainingNanos() <= listing.backoffNanos()) {
+          throw new CommandException(Listings.NOT_WHOLE);
+        }
+        attempt.memory().resize(bytesBefore);
+        LockSupport.parkNanos(listing.backoffNanos());
+      }
+    }
+  }
+
+  /** Returns parts that cover each slot once. Their views replace those of an earlier round. */
+  private List<Reply> askOnce(
+      @Nullable Round round, @Nullable Listing listing, OpenViews views, Attempt attempt) {
+    Stamping stamping = listing == null ? Stamping.NONE : listing.stamping();
     views.close();
     List<Reply> results = new ArrayList<>();
     SlotSet[] missing = {SlotSet.ALL};
@@ -133,11 +175,16 @@ final class ClusterQuery {
           attempt.requireClient();
           PendingParts parts = new PendingParts(search.calls, attempt);
           try {
-            for (Callee callee : callLeaders(round, missing[0], parts, attempt)) {
+            RouteTable table = search.routes();
+            for (Callee callee : callLeaders(table, round, stamping, missing[0], parts, attempt)) {
               Part part = parts.await(callee, this::isLeader);
               if (!part.slots().isEmpty()) {
                 if (round != null && Round.holdsView(part.result())) {
                   views.add(results.size(), callee);
+                }
+                ListingStamp stamp = part.stamp();
+                if (listing != null && stamp != null) {
+                  listing.add(requireNonNull(table.view().shard(callee.group())).id(), stamp);
                 }
                 results.add(part.result());
                 missing[0] = missing[0].minus(part.slots());
@@ -158,8 +205,12 @@ final class ClusterQuery {
   }
 
   private List<Callee> callLeaders(
-      @Nullable Round round, SlotSet missing, PendingParts parts, Attempt attempt) {
-    RouteTable table = search.routes();
+      RouteTable table,
+      @Nullable Round round,
+      Stamping stamping,
+      SlotSet missing,
+      PendingParts parts,
+      Attempt attempt) {
     List<Callee> callees = new ArrayList<>();
     for (ClusterView.Shard shard : table.view().shardsWithSlots()) {
       SlotSet slots = QueryCall.slotsOf(shard.slots()).intersection(missing);
@@ -177,7 +228,7 @@ final class ClusterQuery {
                 id,
                 round);
         callees.add(new Callee(shard.group(), leader, id));
-        parts.start(callees.getLast(), SearchCalls.Service.QUERY, call.encode());
+        parts.start(callees.getLast(), SearchCalls.Service.ofQuery(stamping), call.encode());
       }
     }
     return callees;

@@ -19,6 +19,7 @@ import io.flotilla.statemachine.command.AclCategory;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
@@ -68,7 +69,11 @@ public final class NodeSearch implements CommandFeature {
     this.views = new HeldViews(memory, System::nanoTime);
     this.calls = new SearchCalls(self, memory, views);
     this.cursors = new Cursors(self, memory, System::nanoTime);
-    calls.serve(SearchCalls.Service.QUERY, (body, reservation) -> QueryCall.Part.NONE.toReply());
+    for (Stamping stamping : Stamping.values()) {
+      calls.serve(
+          SearchCalls.Service.ofQuery(stamping),
+          (body, reservation) -> QueryCall.Part.NONE.toReply());
+    }
     calls.serve(SearchCalls.Service.CONTENT, (body, reservation) -> QueryCall.Part.NONE.toReply());
     calls.serve(
         SearchCalls.Service.AWAIT_VERSION,
@@ -98,14 +103,16 @@ public final class NodeSearch implements CommandFeature {
                 MAX_QUEUED_PARTS)
             .servesNewestFirstAfter(OVERLOAD_WAIT);
     indexes = local;
-    calls.serve(
-        SearchCalls.Service.QUERY,
-        (body, reservation) -> {
-          QueryCall call = QueryCall.decode(body);
-          ShardQuery query = new ShardQuery(call, reservation, views);
-          return calls.cancellable(
-              call.id(), query::cancel, () -> query.run(catalog, local, searchers).toReply());
-        });
+    for (Stamping stamping : Stamping.values()) {
+      calls.serve(
+          SearchCalls.Service.ofQuery(stamping),
+          (body, reservation) -> {
+            QueryCall call = QueryCall.decode(body);
+            ShardQuery query = new ShardQuery(call, stamping, reservation, views);
+            return calls.cancellable(
+                call.id(), query::cancel, () -> query.run(catalog, local, searchers).toReply());
+          });
+    }
     calls.serve(
         SearchCalls.Service.CONTENT,
         (body, reservation) ->
@@ -144,9 +151,12 @@ public final class NodeSearch implements CommandFeature {
     return routes.get();
   }
 
-  /** Runs a query without a cursor on all shards, and returns its RESP2 reply. Blocks. */
+  /**
+   * Runs a query without a cursor on all shards, and returns its RESP2 reply. Blocks. It may see
+   * part of a concurrent transaction.
+   */
   Reply query(Index index, byte[][] argv) {
-    return new ClusterQuery(this, index, argv, () -> false).run("", false);
+    return new ClusterQuery(this, null, index, argv, () -> false).run("", false);
   }
 
   /** Blocks until the nodes that respond have applied a metadata version. */

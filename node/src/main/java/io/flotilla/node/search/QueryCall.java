@@ -7,6 +7,7 @@ import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.ListingStamp;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -35,13 +36,20 @@ record QueryCall(
   static final Reply.Error INDEX_CHANGED =
       Reply.error("TRYAGAIN The index was dropped or replaced during the search");
 
-  /** The partial result for some of the requested slots. */
-  record Part(SlotSet slots, Reply result) {
+  /** The partial result for some of the requested slots, and its stamp if that was requested. */
+  record Part(SlotSet slots, Reply result, @Nullable ListingStamp stamp) {
     /** The response of a node that cannot serve any of them now. */
     static final Part NONE = new Part(SlotSet.NONE, Reply.NIL);
 
+    Part(SlotSet slots, Reply result) {
+      this(slots, result, null);
+    }
+
     Reply toReply() {
-      return Reply.array(Reply.bulk(write(slots, new ByteSink(16)).toByteArray()), result);
+      Reply served = Reply.bulk(write(slots, new ByteSink(16)).toByteArray());
+      return stamp == null
+          ? Reply.array(served, result)
+          : Reply.array(served, stamp.toReply(), result);
     }
 
     static Part of(@Nullable Reply reply) {
@@ -49,7 +57,10 @@ record QueryCall(
         return NONE;
       }
       Reply.Bulk slots = (Reply.Bulk) array.elements().getFirst();
-      return new Part(readSlots(new ByteSource(slots.bytes())), array.elements().getLast());
+      return new Part(
+          readSlots(new ByteSource(slots.bytes())),
+          array.elements().getLast(),
+          array.elements().size() > 2 ? ListingStamp.of(array.elements().get(1)) : null);
     }
   }
 

@@ -11,6 +11,7 @@ import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.transactions.Listings;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
@@ -27,6 +28,8 @@ import java.util.Locale;
 import java.util.function.BooleanSupplier;
 import java.util.function.Function;
 import java.util.function.LongFunction;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** The commands that read an index. Any node handles them for the whole cluster, at either port. */
 final class QueryCommands {
@@ -76,6 +79,7 @@ final class QueryCommands {
       Permissions permissions,
       boolean resp3,
       String libraryName,
+      Listings listings,
       BooleanSupplier isAbandoned) {}
 
   QueryCommands(NodeSearch search, MetadataEditor metadata) {
@@ -92,11 +96,11 @@ final class QueryCommands {
 
   void bind(CommandRegistry.Bindings bindings) {
     for (String name : List.of("ft.search", "ft.aggregate", "ft.hybrid", "ft.info", "ft.tagvals")) {
-      bindings.run(name, new Runner(call -> query(call, call.argv, call.resp3)));
+      bindings.run(name, new Runner(call -> query(call, call.argv, call.resp3), search.catalog()));
     }
-    bindings.run("ft.get", new Runner(call -> lookUp(call).getFirst()));
-    bindings.run("ft.mget", new Runner(call -> Reply.array(lookUp(call))));
-    bindings.run("ft.cursor", new Runner(this::cursor));
+    bindings.run("ft.get", new Runner(call -> lookUp(call).getFirst(), search.catalog()));
+    bindings.run("ft.mget", new Runner(call -> Reply.array(lookUp(call)), search.catalog()));
+    bindings.run("ft.cursor", new Runner(this::cursor, null));
     search.calls.serve(
         SearchCalls.Service.CURSOR,
         (body, memory) ->
@@ -107,14 +111,36 @@ final class QueryCommands {
                 body.u8() == 1));
   }
 
-  /** Starts after the connection's earlier commands have ended, and holds back its later ones. */
-  private record Runner(Function<Call, Reply> work) implements CommandRunner {
+  /** The keys that can be documents of an index. It may have any if this node does not know it. */
+  private record Documents(@Nullable Index index) implements Predicate<byte[]> {
+    @Override
+    public boolean test(byte[] key) {
+      return index == null || index.definition().covers(key);
+    }
+  }
+
+  /**
+   * Starts after the connection's earlier commands have ended, and holds back its later ones.
+   *
+   * @param catalog null if the command reads no current documents
+   */
+  private record Runner(Function<Call, Reply> work, @Nullable IndexCatalog catalog)
+      implements CommandRunner {
+    @Override
+    public @Nullable Predicate<byte[]> keysReadInExec(ClientRequest queued) {
+      return catalog == null
+          ? null
+          : new Documents(catalog.find(Ascii.text(queued.arguments()[1])));
+    }
+
     @Override
     public void run(Session session, ClientRequest request) {
       runInExec(session, request, request);
     }
 
-    /** The transaction's writes have been committed by now, including those that follow. */
+    /**
+     * The transaction's writes have been committed by now. Those that follow affect no document.
+     */
     @Override
     public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
       Abandonment abandonment =
@@ -128,6 +154,7 @@ final class QueryCommands {
               session.context().registry().authenticator().permissions(session),
               session.client().protocol() == Protocol.RESP3,
               session.client().libraryName(),
+              session.context().listings(),
               session.isInTransaction()
                   ? abandonment.beginInTransaction(session.requests(), session.isClosed())
                   : abandonment.begin(session.isClosed()));
@@ -171,7 +198,7 @@ final class QueryCommands {
 
   private Reply queryOnce(Call call, byte[][] argv, boolean resp3) {
     Index index = resolve(call, call.argv[1]);
-    return new ClusterQuery(search, index, argv, call.isAbandoned)
+    return new ClusterQuery(search, call.listings, index, argv, call.isAbandoned)
         .run(call.permissions.user(), resp3);
   }
 

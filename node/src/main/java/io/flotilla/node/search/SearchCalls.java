@@ -14,6 +14,7 @@ import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.ReplyCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.time.Duration;
@@ -73,12 +74,24 @@ final class SearchCalls {
     CURSOR(2),
     AWAIT_VERSION(3),
     /** From level 6 on. */
-    CONTENT(4);
+    CONTENT(4),
+    /** A QUERY with {@link Stamping#AFTER_LOCKS}. From level 7 on, like the next. */
+    STAMPED_QUERY(5),
+    /** A QUERY with {@link Stamping#AT_ONCE}. */
+    IMMEDIATE_QUERY(6);
 
     private final int number;
 
     Service(int number) {
       this.number = number;
+    }
+
+    static Service ofQuery(Stamping stamping) {
+      return switch (stamping) {
+        case NONE -> QUERY;
+        case AFTER_LOCKS -> STAMPED_QUERY;
+        case AT_ONCE -> IMMEDIATE_QUERY;
+      };
     }
   }
 

@@ -14,6 +14,7 @@ import io.flotilla.search.request.SearchRequest;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.time.Duration;
@@ -38,6 +39,7 @@ final class ShardQuery {
   private static final long BUILD_WAIT_NANOS = TimeUnit.SECONDS.toNanos(1);
 
   private final QueryCall call;
+  private final Stamping stamping;
   private final Reservation memory;
   private final HeldViews views;
   private final long deadlineNanos;
@@ -55,7 +57,8 @@ final class ShardQuery {
       ReplicaIndex local,
       CompletableFuture<ShardView> view) {}
 
-  ShardQuery(QueryCall call, Reservation memory, HeldViews views) {
+  ShardQuery(QueryCall call, Stamping stamping, Reservation memory, HeldViews views) {
+    this.stamping = stamping;
     this.views = views;
     this.call = call;
     this.memory = memory;
@@ -124,7 +127,7 @@ final class ShardQuery {
     boolean hasBegun = round != null && round.followsAnother();
     if (!plan.local.isUpToDate()) {
       finishWith(plan.view.thenCompose(opened -> enqueue(plan, opened, hasBegun)));
-      plan.local.requestView(readIndex, call.slots(), plan.view);
+      plan.local.requestView(readIndex, call.slots(), stamping, plan.view);
       return;
     }
     // One thread opens the view and searches it, which saves a handoff.
@@ -133,7 +136,7 @@ final class ShardQuery {
                 plan.searchers,
                 hasBegun,
                 () -> {
-                  plan.local.requestViewHere(readIndex, call.slots(), plan.view);
+                  plan.local.requestViewHere(readIndex, call.slots(), stamping, plan.view);
                   finishWith(
                       plan.view.isDone()
                           ? plan.view.thenApply(opened -> search(plan.request, opened, plan.local))
@@ -234,7 +237,7 @@ final class ShardQuery {
               () -> part.isDone() ? deadlineNanos : System.nanoTime(), deadlineNanos, memory::add);
       return view.slots().isEmpty()
           ? Part.NONE
-          : new Part(view.slots(), compute(request, view, limits));
+          : new Part(view.slots(), compute(request, view, limits), view.stamp());
     } catch (IOException | UncheckedIOException | InternalError e) {
       local.reportUnreadable(new IOException("a query cannot read the index: " + e, e));
       return Part.NONE;

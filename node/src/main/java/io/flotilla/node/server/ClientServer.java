@@ -328,6 +328,7 @@ final class ClientServer {
     PeerCalls outgoing = new PeerCalls(links);
     queries.connect(sessionContext, calls, outgoing);
     search.connect(calls, outgoing);
+    sessionContext.listings().connect(calls, outgoing);
     redirects.connect(sessionContext, calls, outgoing, links);
     shared.connect(sessionContext, links, loops().home());
     monitors.connect(sessionContext, links, loops().home());

@@ -83,6 +83,7 @@ final class NodeForwarding implements AutoCloseable {
                 clients::replyBytes));
     coordinator.stats().compareWith(clients.sessionContext().registry()::calls);
     forwarder.coordinateWith(coordinator);
+    clients.sessionContext().listings().setGate(coordinator.gate());
   }
 
   /**

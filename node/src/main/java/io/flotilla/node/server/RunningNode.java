@@ -183,6 +183,7 @@ public final class RunningNode implements AutoCloseable {
   private final NodeMeters meters;
   private final NodeConsole console;
   private final ClientServer clientServer;
+  private final LedSlotsFile ledSlots;
   private final @Nullable PlainPort plainPort;
   private final @Nullable SentinelPort sentinelPort;
   private volatile @Nullable MasterMonitor masterMonitor;
@@ -393,6 +394,8 @@ public final class RunningNode implements AutoCloseable {
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));
       clientServer.sessionContext().replyMemory().limitBuffers(process.replyBytes());
+      ledSlots =
+          new LedSlotsFile(directory.ledSlots(), clientServer.sessionContext().router().ledSlots());
       LocalConsistencyCheckHandler localChecks = new LocalConsistencyCheckHandler(member, checks);
       detector =
           new DivergenceDetector(
@@ -637,6 +640,8 @@ public final class RunningNode implements AutoCloseable {
     Ticker nonBlocking =
         resources.push(Ticker.start("flotilla-checks-" + self.getName(), shards.activity()));
     periodicTasks.start(newMember, tasks, nonBlocking, transfers);
+    tasks.every(
+        PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
     nonBlocking.every(
         PeriodicTasks.IDLE_PERIOD,
         "resolving this node's name",

@@ -1,7 +1,9 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
+import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
@@ -201,7 +203,7 @@ public final class ClusterScanCommand extends ShardQueryRunner implements EntryC
     }
     int last =
         Math.min(options.last(), ScanStep.lastAdjacent(local.shard(), routes, cursor.slot()));
-    requests.submit(
+    SubRequest scan =
         new SubRequest(
             session,
             local.shard(),
@@ -213,10 +215,19 @@ public final class ClusterScanCommand extends ShardQueryRunner implements EntryC
             reply -> {
               if (ShardFanOut.haveSlotsMoved(session, routes)) {
                 run(session, request);
+              } else if (Request.SLOTS_MOVED.equals(reply)) {
+                ShardFanOut.repeat(
+                    session,
+                    request,
+                    ShardFanOut.MOVE_NANOS,
+                    () -> run(session, request),
+                    request::complete);
               } else {
                 request.complete(translate(reply, last, options));
               }
-            }));
+            });
+    scan.scanSlots = new ClusterView.SlotRange(cursor.slot(), last);
+    requests.submit(scan);
   }
 
   /** Converts the reply of a SCAN that ends with this slot. */

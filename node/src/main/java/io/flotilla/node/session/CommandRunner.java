@@ -1,6 +1,8 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Executes a command that has passed every check of the {@link CommandDispatcher}.
@@ -44,6 +46,14 @@ public interface CommandRunner {
    */
   default void runInExec(Session session, ClientRequest queued, ReplyCallback callback) {
     throw new IllegalStateException(queued.entry().command().fullName() + " must run on a shard");
+  }
+
+  /**
+   * The keys that {@link #runInExec} may read, which by then have all writes of the transaction;
+   * null if it reads none. Equal results must select the same keys.
+   */
+  default @Nullable Predicate<byte[]> keysReadInExec(ClientRequest queued) {
+    return null;
   }
 
   Target target();

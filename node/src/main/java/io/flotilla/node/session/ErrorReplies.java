@@ -41,6 +41,9 @@ public final class ErrorReplies {
   static final Reply.Error OVERLOADED =
       new Reply.Error(
           "TRYAGAIN overloaded: in-flight requests hold too much memory; this one was not run");
+  static final Reply.Error NO_LONGER_MASTER =
+      new Reply.Error(
+          "CLUSTERDOWN This node no longer leads a shard. Ask the current masters, or send READONLY first");
   static final Reply.Error CURSOR_LOST =
       new Reply.Error("ERR the keys for this cursor have moved to other nodes; restart the scan");
   static final Reply.Error TOO_MANY_CLIENTS = new Reply.Error("ERR max number of clients reached");

@@ -134,15 +134,7 @@ final class ForwardingShardAccess extends ShardAccess {
       }
       return;
     }
-    session.hold(true); // It may be repeated, and later commands must not overtake it.
-    fanOut.fanOut(
-        session,
-        request,
-        /* repeatAny= */ true,
-        reply -> {
-          ShardFanOut.complete(session, request, reply);
-          session.hold(false);
-        });
+    fanOut.fanOutInOrder(session, request);
   }
 
   @Override

@@ -12,6 +12,7 @@ import io.flotilla.node.session.TransactionState.Watch;
 import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.Strand;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.ids.ShardId;
@@ -193,6 +194,10 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   void runKeyless(ClientRequest request, ShardFanOut fanOut) {
+    if (fanOut.readsKeys(request)) {
+      fanOut.fanOutInOrder(session, request);
+      return;
+    }
     boolean hasShards = !coveredShards(context.router().table()).isEmpty();
     fanOut.fanOut(
         session,
@@ -208,7 +213,19 @@ final class LocalShardAccess extends ShardAccess {
 
   @Override
   @Nullable ScanStep scanStep(RouteTable routes, boolean useReplicas, byte[][] argv) {
-    return ScanStep.from(routes, useReplicas, argv);
+    return ScanStep.from(routes, useReplicas, recentlyLed(), argv);
+  }
+
+  private SlotSet recentlyLed() {
+    return context.router().ledSlots().recent(System.nanoTime());
+  }
+
+  /** An empty result would make a client with an old list of masters miss keys. */
+  @Override
+  Reply.@Nullable Error listingRejection(RouteTable routes) {
+    return routes.led().isEmpty() && !recentlyLed().isEmpty()
+        ? ErrorReplies.NO_LONGER_MASTER
+        : null;
   }
 
   // ------------------------------------------------------------------ transactions
@@ -314,6 +331,10 @@ final class LocalShardAccess extends ShardAccess {
   void submit(ShardRequest request) {
     if (request.clientRequest().isForwarded()) {
       crossSlot.submit(request);
+      return;
+    }
+    if (request.needsForwarding) {
+      crossSlot.forwarding().submit(request);
       return;
     }
     context.slotLoad().count(request.slot);
@@ -446,7 +467,7 @@ final class LocalShardAccess extends ShardAccess {
   /** Replies with an error, or waits until the shard has a ready leader. */
   @Override
   void failed(ShardRequest request, Failure failure) {
-    if (request.clientRequest().isForwarded()) {
+    if (request.clientRequest().isForwarded() || request.needsForwarding) {
       crossSlot.forwarding().failed(request, failure);
       return;
     }

@@ -22,6 +22,7 @@ import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -43,7 +44,9 @@ final class PlainRequest implements ForwardedRequest {
     }
     boolean differs =
         request.clientRequest().entry().command().has(CommandTrait.DIFFERS_WHEN_LOGGED);
-    return request.scanSlots != null || differs || isWatch() ? Kind.UNLOGGED_READ : Kind.READ;
+    return request.scanSlots != null || request.stamping != Stamping.NONE || differs || isWatch()
+        ? Kind.UNLOGGED_READ
+        : Kind.READ;
   }
 
   @Override
@@ -56,7 +59,9 @@ final class PlainRequest implements ForwardedRequest {
         request.usesKeys(),
         request.isCached(),
         request.session.context().clients().isMonitored(),
-        request.scanSlots);
+        request.scanSlots,
+        request.stamping,
+        /* exceedsCoordinator= */ false);
   }
 
   @Override

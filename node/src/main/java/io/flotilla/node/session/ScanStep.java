@@ -1,9 +1,11 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.metadata.ClusterView.Shard;
+import io.flotilla.node.routing.LedSlots;
 import io.flotilla.node.routing.Route;
 import io.flotilla.node.routing.RouteTable;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandException;
@@ -21,17 +23,17 @@ import org.jspecify.annotations.Nullable;
  * so a slot that moves between two calls is neither skipped nor scanned twice. A call stays within
  * adjacent slots of one shard.
  *
- * <p>A walk may continue into a shard that the node no longer leads. Clients do not handle
- * redirects for SCAN, and skipping those keys would lose them silently, so the local replica
- * continues after getting a read index from the leader.
+ * <p>A walk also covers the slots that the node {@linkplain LedSlots has led recently}, and the
+ * shard of its cursor. Clients do not handle redirects for SCAN, and skipping those keys would lose
+ * them silently, so the node reads them linearizably from its replica or from the leader.
  *
  * @param shard the shard to query
  * @param isScanned whether the walk covers a slot
- * @param ofReplica whether the node no longer leads the shard
+ * @param isForeign whether the node no longer leads the slots
  * @param first the first slot of the range
  * @param last the last slot of the range
  */
-record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int first, int last) {
+record ScanStep(Shard shard, IntPredicate isScanned, boolean isForeign, int first, int last) {
   /** The reply that ends a walk over no slots. */
   static final Reply EMPTY_REPLY = Reply.array(Reply.bulk("0"), Reply.EMPTY_ARRAY);
 
@@ -39,23 +41,25 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
    * The step that starts at this cursor; null if this node scans no slot from there on.
    *
    * @param allHeld whether the walk also covers the local replicas that do not lead
-   * @throws CommandException if the walk cannot continue on this node
+   * @throws CommandException if the slot has no owner
    */
-  static @Nullable ScanStep from(RouteTable routes, boolean allHeld, byte[][] argv) {
+  static @Nullable ScanStep from(
+      RouteTable routes, boolean allHeld, SlotSet recentlyLed, byte[][] argv) {
     ScanCursor cursor = cursor(argv);
     boolean begins = cursor.equals(ScanCursor.of(0)) || cursor.equals(ScanCursor.END);
-    boolean ofReplica = !begins && !isWalked(routes, allHeld, cursor.slot());
-    if (ofReplica) {
-      checkReplica(routes.route(cursor.slot(), true));
-    }
-    int first = ofReplica ? cursor.slot() : nextWalked(routes, allHeld, cursor.slot());
+    IntPredicate isWalked = slot -> isLocal(routes, allHeld, slot) || recentlyLed.has(slot);
+    int first = begins ? firstMatch(isWalked, cursor.slot()) : cursor.slot();
     Shard shard = first == HashSlot.COUNT ? null : routes.view().shardOf(first);
-    if (shard == null) {
+    if (first == HashSlot.COUNT) {
       return null;
     }
+    if (shard == null) {
+      throw new CommandException(ErrorReplies.NOT_SERVED);
+    }
     IntPredicate isScanned =
-        slot -> isWalked(routes, allHeld, slot) || (ofReplica && isOf(shard, routes, slot));
-    return new ScanStep(shard, isScanned, ofReplica, first, lastAdjacent(shard, routes, first));
+        isWalked.test(first) ? isWalked : isWalked.or(slot -> isOf(shard, routes, slot));
+    int last = firstMatch(slot -> !isScanned.test(slot) || !isOf(shard, routes, slot), first) - 1;
+    return new ScanStep(shard, isScanned, !isLocal(routes, allHeld, first), first, last);
   }
 
   /** The step of a plain client, whose walk covers all shards; null at the end. */
@@ -84,13 +88,6 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
     }
   }
 
-  private static void checkReplica(Route route) {
-    if (!(route instanceof Route.Local)) {
-      throw new CommandException(
-          route instanceof Route.Moved ? ErrorReplies.CURSOR_LOST : ErrorReplies.of(route));
-    }
-  }
-
   /** The SCAN command restricted to the step's slots. */
   Command command() {
     return ScanCommand.within(first, last);
@@ -101,11 +98,7 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
     if (!endsRange(reply)) {
       return reply;
     }
-    int slot = last + 1;
-    while (slot < HashSlot.COUNT && !isScanned.test(slot)) {
-      slot++;
-    }
-    long number = ScanCursor.of(slot).number();
+    long number = ScanCursor.of(firstMatch(isScanned, last + 1)).number();
     return Reply.array(Reply.bulk(Long.toString(number)), ((Reply.Array) reply).elements().get(1));
   }
 
@@ -118,20 +111,21 @@ record ScanStep(Shard shard, IntPredicate isScanned, boolean ofReplica, int firs
         && cursor.bytes()[0] == '0';
   }
 
-  private static int nextWalked(RouteTable routes, boolean allHeld, int from) {
+  /** The first slot from this one on that meets the condition; the number of slots if none does. */
+  private static int firstMatch(IntPredicate condition, int from) {
     int slot = from;
-    while (slot < HashSlot.COUNT && !isWalked(routes, allHeld, slot)) {
+    while (slot < HashSlot.COUNT && !condition.test(slot)) {
       slot++;
     }
     return slot;
   }
 
-  private static boolean isWalked(RouteTable routes, boolean allHeld, int slot) {
+  private static boolean isLocal(RouteTable routes, boolean allHeld, int slot) {
     return routes.route(slot, allHeld) instanceof Route.Local;
   }
 
   private static boolean isOf(Shard shard, RouteTable routes, int slot) {
-    Shard owner = routes.view().shardOf(slot);
+    Shard owner = routes.shardOf(slot);
     return owner != null && owner.id().equals(shard.id());
   }
 }

@@ -16,6 +16,7 @@ import io.flotilla.node.session.stats.RateMeter;
 import io.flotilla.node.session.stats.SessionCounters;
 import io.flotilla.node.session.stats.SlotLoad;
 import io.flotilla.node.session.stats.SlowLog;
+import io.flotilla.node.transactions.Listings;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import java.time.Instant;
@@ -44,6 +45,7 @@ public final class SessionContext implements RespServer.Sessions {
   private final MemoryPool pool;
   private final CommandRegistry registry;
   private final Router router;
+  private final Listings listings;
   private final LeaderHints hints;
   private final ShardLookup shards;
   private final WriteAdmission admission;
@@ -93,6 +95,7 @@ public final class SessionContext implements RespServer.Sessions {
     this.slotLoad = slotLoad;
     this.registry = registry;
     this.router = router;
+    this.listings = new Listings(router.table().self(), () -> router.table().view(), nanoTime);
     this.hints = hints;
     this.shards = shards;
     this.admission = admission;
@@ -172,6 +175,11 @@ public final class SessionContext implements RespServer.Sessions {
   /** The slot router. */
   public Router router() {
     return router;
+  }
+
+  /** The checks that keep listings and searches whole. */
+  public Listings listings() {
+    return listings;
   }
 
   /** The connected clients. */

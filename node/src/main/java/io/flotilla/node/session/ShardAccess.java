@@ -8,6 +8,7 @@ import io.flotilla.node.shard.LocalShard;
 import io.flotilla.node.shard.Request.Kind;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.Command.Body;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
@@ -58,6 +59,17 @@ abstract sealed class ShardAccess permits LocalShardAccess, ForwardingShardAcces
 
   /** The shards that together form the keyspace that the client sees. */
   abstract List<Shard> coveredShards(RouteTable routes);
+
+  /** The error if KEYS or DBSIZE cannot use those shards; null if it can. */
+  Reply.@Nullable Error listingRejection(RouteTable routes) {
+    return null;
+  }
+
+  /** Whether a request can reach a leader on another node. */
+  final boolean canForward(RouteTable routes) {
+    return context.forwarder() != null
+        && routes.view().featureLevel() >= FeatureLevel.PLAIN_CLIENTS;
+  }
 
   /** The step at the cursor of a SCAN over those shards; null at the end. */
   abstract @Nullable ScanStep scanStep(RouteTable routes, boolean useReplicas, byte[][] argv);

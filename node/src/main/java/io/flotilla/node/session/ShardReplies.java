@@ -102,7 +102,7 @@ final class ShardReplies {
 
   private static long weight(List<Reply> replies, int at) {
     boolean some = replies.get(at) instanceof Reply.Bulk;
-    return some && replies.get(at + 1) instanceof Reply.Int keys ? keys.value() : 0;
+    return some && replies.get(at + 1) instanceof Reply.Int keys ? Math.max(1, keys.value()) : 0;
   }
 
   private static Reply extremes(List<Reply> replies, boolean smallest) {

@@ -7,11 +7,13 @@ import io.flotilla.node.shard.Request;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.ids.ShardId;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -36,6 +38,12 @@ abstract class ShardRequest extends Request {
 
   /** The slots to which a SCAN is restricted; null for other requests. */
   ClusterView.@Nullable SlotRange scanSlots;
+
+  /** See {@link Request#stamping}. */
+  Stamping stamping = Stamping.NONE;
+
+  /** Whether it goes to its shard's leader on any node, even from the cluster port. */
+  boolean needsForwarding;
 
   /** For each key that it watches, the shard that issued the version. */
   List<ShardId> watchedShards = List.of();
@@ -91,6 +99,16 @@ abstract class ShardRequest extends Request {
   @Override
   protected final long clientId() {
     return session.id();
+  }
+
+  @Override
+  protected final Stamping stamping() {
+    return stamping;
+  }
+
+  @Override
+  protected final boolean scansBeyond(SlotSet served) {
+    return scanSlots != null && served.nextAbsent(scanSlots.first()) <= scanSlots.last();
   }
 
   @Override

@@ -32,11 +32,12 @@ final class SubRequestGroup {
   }
 
   /** Adds a command; see {@link SubRequest}. */
-  void add(Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
+  SubRequest add(Shard shard, int slot, Kind kind, Command command, byte[][] argv) {
     int at = parts.size();
     parts.add(
         new SubRequest(
             session, shard, slot, kind, command, argv, request, reply -> onReply(at, reply)));
+    return parts.getLast();
   }
 
   /** Like {@link #begin}, for reads of one shard that must all see the same state. */

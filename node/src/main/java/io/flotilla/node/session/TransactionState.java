@@ -377,6 +377,11 @@ final class TransactionState {
           commands == null ? ErrorReplies.EXEC_WITHOUT_MULTI : ErrorReplies.EXEC_ABORTED);
       return;
     }
+    Reply.Error outOfOrder = LateReads.rejection(commands);
+    if (outOfOrder != null) {
+      session.dispatcher().reject(request, RedisErrors.execAbort(outOfOrder));
+      return;
+    }
     TransactionAccess access =
         context.registry().authenticator().checkTransaction(session, commands);
     session.shards().routeTransaction(request, commands, access.withErrorsOf(commands));

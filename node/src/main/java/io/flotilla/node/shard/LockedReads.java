@@ -2,6 +2,7 @@ package io.flotilla.node.shard;
 
 import io.flotilla.statemachine.apply.LockChecks;
 import io.flotilla.statemachine.apply.LockFootprint;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.LinkedHashMap;
@@ -74,10 +75,10 @@ final class LockedReads {
 
   /**
    * Whether a read may run despite the locks on its keys. A listing needs only the transactions
-   * that may have had their replies before it began.
+   * that may have had their replies before it began, unless its stamp reveals those.
    */
   static boolean mayIgnore(Request read, LockChecks locks) {
-    if (read.kind == Request.Kind.STALE_READ) {
+    if (read.kind == Request.Kind.STALE_READ || read.stamping() == Stamping.AT_ONCE) {
       return true;
     }
     if (!LockChecks.isListing(read.command())) {

@@ -110,6 +110,9 @@ final class ReadPass {
   }
 
   private @Nullable Reply run(Request request, long nowMillis, ReplyCapacity capacity) {
+    if (request.lacksSlots(shard.slots())) {
+      return Request.SLOTS_MOVED;
+    }
     shard.onReadStarted(request);
     context
         .caller(request.caller)
@@ -138,6 +141,7 @@ final class ReadPass {
     }
     shard.onReadFinished(request, reply);
     if (reply != null) {
+      reply = request.stamped(reply, machine);
       itemBytes += replyBytes;
       itemSteps += context.steps();
       request.readAtIndex = machine.appliedIndex();

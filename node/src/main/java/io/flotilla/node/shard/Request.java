@@ -8,7 +8,10 @@ import io.flotilla.node.shard.hooks.ScriptCallListener;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.apply.CostEstimate;
+import io.flotilla.statemachine.apply.ServedSlots;
+import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.blocking.Waiter;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTrait;
@@ -16,6 +19,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
@@ -49,6 +53,10 @@ public abstract class Request {
       Reply.error(
           "TRYAGAIN overloaded: the client closed its connection while the command was waiting;"
               + " the command was not run");
+
+  /** The reply to a SCAN of slots that the shard does not serve. */
+  public static final Reply SLOTS_MOVED =
+      Reply.error("TRYAGAIN the slots of this cursor are moving to another shard");
 
   /**
    * Memory overhead of a pending request beyond its argument bytes: objects, array headers and its
@@ -492,6 +500,34 @@ public abstract class Request {
 
   /** Called on the shard loop when its client has blocked. */
   protected void onBlocked() {}
+
+  /**
+   * Unless it is {@code NONE}, the reply of a listing that succeeds is an array of a {@link
+   * io.flotilla.statemachine.transactions.ListingStamp} and its own reply. Such a read must not be
+   * pipelined with writes. Called on any thread.
+   */
+  protected Stamping stamping() {
+    return Stamping.NONE;
+  }
+
+  /** Whether it is a SCAN of slots that are not all among these. */
+  protected boolean scansBeyond(SlotSet served) {
+    return false;
+  }
+
+  /** Whether it gets {@link #SLOTS_MOVED}. During a cutover it is retried like any listing. */
+  final boolean lacksSlots(ServedSlots slots) {
+    return scansBeyond(slots.served()) && slots.inCutOver().isEmpty();
+  }
+
+  /** Applies its {@link #stamping} to the reply that the state machine has just returned. */
+  final Reply stamped(Reply reply, ShardStateMachine machine) {
+    return stamping() == Stamping.NONE
+            || reply instanceof Reply.Error
+            || reply instanceof Reply.Elsewhere
+        ? reply
+        : Reply.array(machine.transactions().stamps().ofDatabase().toReply(), reply);
+  }
 
   /** The database and rules of a read. Called on the shard loop. */
   protected Scope scope() {

@@ -124,7 +124,7 @@ final class ShardProposer {
             backpressure,
             shard.lockWaitMemory(),
             settings.outcomeDeadlineNanos(),
-            new ExpectedLocks(item -> shard.locks().footprint(item)));
+            new ExpectedLocks(item -> shard.locks().footprintOfArguments(item)));
     this.queue = new WriteQueue(this, settings, backpressure, linger, lockWaits, shard::hasLocks);
     this.gate = gate.newMember(this::propose);
   }

@@ -73,6 +73,9 @@ final class ForwardedShards implements Shards, AutoCloseable {
   private final Set<ShardId> laggingReplicas = new HashSet<>(0);
   private boolean hasLocked;
 
+  /** Set while it commits writes on other shards than its home. */
+  private CommitGate.@Nullable Passage passage;
+
   /** See {@link #commits}. */
   private CompletableFuture<Map<GroupId, Long>> commits = NO_COMMITS;
 
@@ -154,6 +157,14 @@ final class ForwardedShards implements Shards, AutoCloseable {
   public void end(TransactionId id, @Nullable Dependencies commits) {
     attempts.remove(id);
     node.attempts.end(id, commits);
+    leaveGate();
+  }
+
+  private void leaveGate() {
+    if (passage != null) {
+      passage.close();
+      passage = null;
+    }
   }
 
   @Override
@@ -177,10 +188,23 @@ final class ForwardedShards implements Shards, AutoCloseable {
               addIndexes(view, requests, responses, applied);
               return applied;
             });
+    CommitGate.Passage committing = passage;
+    passage = null;
+    if (committing != null) {
+      var unused = commits.whenComplete((applied, failure) -> committing.close());
+    }
   }
 
   @Override
   public List<Response> exchange(List<Request> requests) {
+    if (requests.getFirst().logged() instanceof TransactionStep.Decide decide
+        && !decide.others().isEmpty()) {
+      CommitGate.Passage entered = node.gate.enter();
+      passage = entered;
+      if (!entered.admitted.isDone()) {
+        block(() -> node.runtime.await(entered.admitted));
+      }
+    }
     if (isAbandoned() && requests.getFirst().logged() instanceof TransactionStep.Decide) {
       return List.of(new Response(List.of(), Failure.OVERLOADED)); // The attempt aborts.
     }
@@ -385,6 +409,7 @@ final class ForwardedShards implements Shards, AutoCloseable {
   @Override
   public void close() {
     attempts.forEach(id -> node.attempts.end(id, null));
+    leaveGate();
     var unused = commits.whenComplete((applied, failure) -> memory.release());
     waits.forEach(BlockingWait::close);
   }

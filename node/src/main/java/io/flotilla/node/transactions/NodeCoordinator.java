@@ -65,6 +65,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
   final Supplier<ClusterView> views;
   final Limits limits;
   final OpenAttempts attempts;
+  final CommitGate gate;
   final CoordinatorMemory memory;
   final CommandTable table;
   final LocalShards shards;
@@ -113,6 +114,7 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
     this.shards = shards;
     this.limits = limits;
     this.attempts = new OpenAttempts(shards.home()::schedule, this::send);
+    this.gate = new CommitGate(shards.home()::schedule);
     this.memory = new CoordinatorMemory(table, runtime, limits.replyBytes(), shards.heap());
   }
 
@@ -123,6 +125,11 @@ public final class NodeCoordinator implements RequestCoordinator, AutoCloseable 
    */
   public void startResolving(Duration delay, Predicate<ShardId> isAbsent) {
     shards.home().schedule(new ResolverTask(this, shards, isAbsent)::poll, delay.toNanos());
+  }
+
+  /** The gate at which listings pause its transactions. */
+  public CommitGate gate() {
+    return gate;
   }
 
   /** What its requests were. */

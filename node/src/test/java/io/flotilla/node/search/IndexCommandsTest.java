@@ -176,6 +176,24 @@ final class IndexCommandsTest {
     assertError(command, "ERR Command not allowed inside a transaction");
   }
 
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "FT.SEARCH a *, EXISTS a:1, DEL a:1",
+        "FT.AGGREGATE a *, RENAME {a:1}x a:1",
+        "FT.INFO a, FLUSHALL",
+        "FT.GET a a:1, EVAL return(1) 0",
+        "FT.SEARCH unknown *, SET {a:1}x v",
+        "FT.ALIASADD b a, FT.SEARCH a *, SET {a:1}x v"
+      })
+  void transactionIsRefusedIfASearchCouldSeeALaterWrite(String commands) {
+    client.expect("FT.CREATE a PREFIX 1 a: SCHEMA f TAG", "OK").expect("HSET a:1 f x", "1");
+    client.expect("MULTI", "OK").expect("HSET a:1 f y", "QUEUED");
+    List.of(commands.split(", ", -1)).forEach(each -> client.expect(each, "QUEUED"));
+    assertThat(client.call("EXEC")).startsWith("(error) EXECABORT").contains("follows a search");
+    client.expect("HGET a:1 f", "\"x\"").expect("DBSIZE", "1");
+  }
+
   @Test
   void olderLevelHasNoSearch() {
     assertThat(List.of("MODULE LIST", "HELLO", "ACL CAT"))

@@ -21,9 +21,15 @@ import java.net.InetAddress;
 import java.net.Socket;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
 import java.util.function.IntFunction;
 import java.util.function.LongSupplier;
@@ -216,7 +222,7 @@ final class SearchClusterTest {
 
   @ParameterizedTest
   @ValueSource(strings = {"plain", "client"})
-  void searchInATransactionSeesAllOfItsWrites(String port) {
+  void searchInATransactionSeesItsEarlierWrites(String port) {
     String name = "multi" + port;
     try (RespConnection client = connect("n3", port)) {
       call(client, "MULTI");
@@ -226,13 +232,73 @@ final class SearchClusterTest {
         call(client, "HSET %s:%d t boat".formatted(name, i));
       }
       call(client, "FT.SEARCH " + name + " boat LIMIT 0 0 TIMEOUT 60000");
-      if (writes > 0) {
-        call(client, "DEL " + name + ":0");
-      }
+
       List<? extends Reply> replies = elements(call(client, "EXEC"));
       assertThat(replies.getFirst()).isEqualTo(Reply.OK);
-      assertThat(replies.get(writes + 1))
-          .isEqualTo(Reply.array(Reply.integer(Math.max(0, writes - 1))));
+      assertThat(replies.get(writes + 1)).isEqualTo(Reply.array(Reply.integer(writes)));
+      if (writes > 0) {
+        call(client, "MULTI");
+        call(client, "FT.SEARCH " + name + " boat LIMIT 0 0 TIMEOUT 60000");
+        call(client, "INCR searches");
+        assertThat(call(client, "EXEC"))
+            .as("a later write to another key")
+            .isEqualTo(Reply.array(Reply.array(Reply.integer(writes)), Reply.ONE));
+      }
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "DBSIZE",
+        "KEYS whole:*",
+        "FT.SEARCH whole * LIMIT 0 0",
+        "FT.AGGREGATE whole * GROUPBY 0 REDUCE COUNT 0"
+      })
+  void listingsNeverShowPartOfARenameAcrossShards(String listing) throws Exception {
+    int writers = 6;
+    AtomicBoolean done = new AtomicBoolean();
+    AtomicInteger renames = new AtomicInteger();
+    try (RespConnection client = connect("n2", "plain");
+        ExecutorService threads = Executors.newCachedThreadPool()) {
+      create(client, "whole", writers, "x");
+      assertFindsAll(client, "whole", writers);
+      Function<Reply, Object> summary =
+          reply -> listing.startsWith("KEYS") ? elements(reply).size() : Notation.inline(reply);
+      Object expected = summary.apply(call(client, listing));
+      List<Future<?>> running = new ArrayList<>();
+      for (int i = 0; i < writers; i++) {
+        String key = "whole:" + i;
+        String node = "n" + (1 + i % 3);
+        running.add(threads.submit(() -> renameUntil(done, node, key, renames)));
+      }
+      try {
+        for (int i = 0;
+            i < 100 || (renames.get() < 200 && running.stream().noneMatch(Future::isDone));
+            i++) {
+          assertThat(summary.apply(call(client, listing))).isEqualTo(expected);
+        }
+      } finally {
+        done.set(true);
+      }
+      for (Future<?> each : running) {
+        each.get();
+      }
+      assertThat(call(client, "FT.DROPINDEX whole DD")).isEqualTo(Reply.OK);
+    }
+  }
+
+  /** Moves a key through the shards, and back to its name. */
+  private void renameUntil(AtomicBoolean done, String node, String key, AtomicInteger renames) {
+    List<String> names = List.of(key, key + "{a}", key + "{b}", key + "{c}", key);
+    try (RespConnection writer = connect(node, "plain")) {
+      while (!done.get()) {
+        for (int i = 1; i < names.size(); i++) {
+          assertThat(call(writer, "RENAME " + names.get(i - 1) + " " + names.get(i)))
+              .isEqualTo(Reply.OK);
+          renames.incrementAndGet();
+        }
+      }
     }
   }
 

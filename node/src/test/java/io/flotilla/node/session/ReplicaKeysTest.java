@@ -25,7 +25,7 @@ final class ReplicaKeysTest {
     try (TestNode node = replica();
         RespClient client = node.connect()) {
       client
-          .expect("DBSIZE", "0")
+          .expect("DBSIZE", "(error) " + ErrorReplies.NO_LONGER_MASTER.text())
           .expect("READONLY", "OK")
           .expect("DBSIZE", "2")
           .expect("KEYS *", "[\"b\", \"a\"]")
@@ -45,7 +45,7 @@ final class ReplicaKeysTest {
     try (TestNode node = replica();
         RespClient client = node.connect()) {
       node.hints.offer(TestNode.group(0), new LeaderHint(3, TestNode.A));
-      client.expect("READONLY", "OK").expect("DBSIZE", "1").expect("SCAN 0", "[\"0\", [\"b\"]]");
+      client.expect("READONLY", "OK").expect("DBSIZE", "1").expect("KEYS *", "[\"b\"]");
     }
   }
 

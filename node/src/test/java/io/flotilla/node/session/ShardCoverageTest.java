@@ -4,15 +4,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.proto.log.MoveStep;
+import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.LogEntry;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.TreeSet;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** Checks that each keyless command presents the shards that a node leads as one keyspace. */
 class ShardCoverageTest {
@@ -104,21 +109,55 @@ class ShardCoverageTest {
         found.addAll(keys(reply));
         cursor = reply.substring(2, reply.indexOf('"', 2));
       }
-      assertThat(found).doesNotHaveDuplicates();
-      int behind =
-          (int) found.stream().map(ShardCoverageTest::slotOf).filter(s -> s >= 10922).count();
-      assertThat(behind).as("keys from a shard that the scan had not reached").isZero();
-      assertThat(found.stream().filter(each -> slotOf(each) < 10922))
-          .containsExactlyInAnyOrderElementsOf(
-              IntStream.range(0, 100)
-                  .mapToObj(i -> "\"key" + i + "\"")
-                  .filter(each -> slotOf(each) < 10922)
-                  .toList());
+      assertThat(found).doesNotHaveDuplicates().hasSize(100);
     }
   }
 
-  private static int slotOf(String shown) {
-    return HashSlot.of(Ascii.bytes(shown.substring(1, shown.length() - 1)));
+  /** The client may have scanned the new leader already, or may not know it. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2, 3})
+  void newScanCoversTheShardsThatTheNodeHasLed(int lost) {
+    try (TestNode node = TestNode.leading(3);
+        RespClient client = node.connect()) {
+      fill(client, 100);
+      IntStream.range(0, lost)
+          .forEach(i -> node.hints.offer(TestNode.group(i), new LeaderHint(2, TestNode.B)));
+      assertThat(scan(client)).doesNotHaveDuplicates().hasSize(100);
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"DBSIZE", "KEYS *", "RANDOMKEY"})
+  void formerMasterDoesNotClaimToBeEmpty(String command) {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      client.expect("SET a 1", "OK");
+      node.hints.offer(TestNode.group(0), new LeaderHint(2, TestNode.B));
+      assertThat(client.call(command)).startsWith("(error) CLUSTERDOWN This node no longer leads");
+    }
+  }
+
+  /** The node's view is outdated: the shard has given slot 0 to one that the node does not know. */
+  @ParameterizedTest
+  @ValueSource(strings = {"DBSIZE", "KEYS *", "SCAN 0"})
+  void listingFailsRatherThanMissSlotsThatHaveMoved(String command) {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      MoveStep.Builder step = MoveStep.newBuilder().setNumber(1);
+      MoveStep.Freeze.Builder freeze =
+          MoveStep.Freeze.newBuilder().addAllSlots(EntryCodec.ranges(SlotSet.of(IntStream.of(0))));
+      node.shards.getFirst().apply(new LogEntry.Move(0, step.setFreeze(freeze).build()));
+      node.shards
+          .getFirst()
+          .apply(
+              new LogEntry.Move(
+                  0, step.setFinish(MoveStep.Finish.newBuilder().setEpoch(2)).build()));
+
+      client.pipeline(command);
+      node.awaitReceived(client, command.split(" ", -1)[0].toLowerCase(Locale.ROOT));
+      node.nanos.addAndGet(Duration.ofSeconds(6).toNanos());
+      assertThat(client.reply()).startsWith("(error) TRYAGAIN ");
+    }
   }
 
   @Test

@@ -270,11 +270,16 @@ public final class InMemoryShard implements LocalShard {
     request.executionNanos =
         item instanceof BatchItem.Transaction ? 1000 : 0; // a real shard times every transaction
     events.begin(position -> request);
+    if (request.lacksSlots(machine.moves().served())) {
+      return Request.SLOTS_MOVED;
+    }
     if (item instanceof BatchItem.LocalRead read) {
       UnloggedRead context = new UnloggedRead().caller(read.caller()).usesKeys(request.usesKeys());
       Reply reply = machine.read(context, read.command(), read.argv(), nowMillis, index);
       events.onReadFinished(request, reply);
-      return reply == null ? Reply.error("ERR a deadline lies ahead") : reply;
+      return reply == null
+          ? Reply.error("ERR a deadline lies ahead")
+          : request.stamped(reply, machine);
     }
     BatchId id = new BatchId(new NodeId("a".repeat(40)), 1, index);
     SubscriberCounts counts =

@@ -7,6 +7,8 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.keyspace.StoredValues;
+import io.flotilla.statemachine.transactions.ListingStamp;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -49,13 +51,21 @@ final class IndexUpdater {
   private @Nullable SlotScan scan;
   private int scanKeys = FIRST_SCAN_KEYS;
 
+  /** The applied index at the last capture that may have changed a document. */
+  private long lastChange = Long.MAX_VALUE;
+
   /**
    * The result of a task on the shard loop.
    *
    * @param stored the slots of which the index may have documents
+   * @param stamp null if no admitted request needs one
    */
   private record Pass(
-      Capture capture, List<ViewRequest> admitted, SlotSet served, SlotSet stored) {}
+      Capture capture,
+      List<ViewRequest> admitted,
+      SlotSet served,
+      SlotSet stored,
+      @Nullable ListingStamp stamp) {}
 
   IndexUpdater(
       IndexDefinition definition,
@@ -100,8 +110,10 @@ final class IndexUpdater {
     }
     SlotScan running = scan;
     Capture capture =
-        host.onLoop(
-            machine -> running.advance(machine.storedValues(), smallCapture(machine, scanKeys)));
+        host.onLoop(machine -> {
+          lastChange = machine.appliedIndex();
+          return running.advance(machine.storedValues(), smallCapture(machine, scanKeys));
+        });
     long startNanos = host.nanoTime();
     expirations.record(capture);
     for (StoredValues.Copy copy : capture.copies) {
@@ -150,7 +162,12 @@ final class IndexUpdater {
     }
     for (ViewRequest request : pass.admitted) {
       SlotSet slots = request.slots.intersection(pass.served);
-      ShardView view = new ShardView(index.view(), slots, pass.stored.minus(slots));
+      ShardView view =
+          new ShardView(
+              index.view(),
+              slots,
+              pass.stored.minus(slots),
+              request.stamping == Stamping.NONE ? null : pass.stamp);
       if (!request.result.complete(view)) {
         view.close();
       }
@@ -193,7 +210,12 @@ final class IndexUpdater {
       admitted.removeIf(each -> each.nowMillis > servedMillis);
     }
     SlotSet stored = served.union(dirty).union(machine.moves().hiddenSlots());
-    return new Pass(capture, admitted, served, stored);
+    lastChange = capture.copies.isEmpty() ? lastChange : machine.appliedIndex();
+    ListingStamp stamp =
+        admitted.stream().allMatch(each -> each.stamping == Stamping.NONE)
+            ? null
+            : machine.transactions().stamps().ofKeys(definition::covers, lastChange);
+    return new Pass(capture, admitted, served, stored, stamp);
   }
 
   private Capture smallCapture(ShardStateMachine machine, int keys) {

@@ -13,6 +13,7 @@ import io.flotilla.search.replica.IndexState.Ready;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -109,8 +110,9 @@ public final class ReplicaIndex {
    * provides it, and the caller must close it. The future is canceled if the index closes, and
    * fails with a {@link CommandException} if the index has failed or lacks a document.
    */
-  public void requestView(long readIndex, SlotSet slots, CompletableFuture<ShardView> result) {
-    requests.add(new ViewRequest(readIndex, slots, result));
+  public void requestView(
+      long readIndex, SlotSet slots, Stamping stamping, CompletableFuture<ShardView> result) {
+    requests.add(new ViewRequest(readIndex, slots, stamping, result));
     if (ending == null) {
       schedule(Urgency.SEARCH, 0);
     } else {
@@ -127,11 +129,12 @@ public final class ReplicaIndex {
    * Like {@link #requestView}, but first tries to open the view on this thread, if the index {@link
    * #isUpToDate} and no other thread has claimed it. May block.
    */
-  public void requestViewHere(long readIndex, SlotSet slots, CompletableFuture<ShardView> result) {
+  public void requestViewHere(
+      long readIndex, SlotSet slots, Stamping stamping, CompletableFuture<ShardView> result) {
     if (isUpToDate() && scheduler.tryClaim(this)) {
       try {
         if (isOpen() && ending == null && readFailure == null) {
-          ViewRequest request = new ViewRequest(readIndex, slots, result);
+          ViewRequest request = new ViewRequest(readIndex, slots, stamping, result);
           runOrFail(() -> serve(request));
         }
       } finally {
@@ -139,7 +142,7 @@ public final class ReplicaIndex {
       }
     }
     if (!result.isDone()) {
-      requestView(readIndex, slots, result);
+      requestView(readIndex, slots, stamping, result);
     }
   }
 

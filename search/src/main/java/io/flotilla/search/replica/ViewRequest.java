@@ -4,6 +4,7 @@ import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.transactions.Stamping;
 import io.flotilla.statemachine.transactions.TransactionId;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -12,6 +13,7 @@ import org.jspecify.annotations.Nullable;
 /** A search that waits until a view would include every write that was acknowledged before it. */
 final class ViewRequest {
   final SlotSet slots;
+  final Stamping stamping;
   final CompletableFuture<ShardView> result;
 
   /** The leader's time when the read index had been applied. */
@@ -22,7 +24,9 @@ final class ViewRequest {
   /** The transactions that had locked indexed keys by then, which may have been acknowledged. */
   private @Nullable List<TransactionId> awaited;
 
-  ViewRequest(long readIndex, SlotSet slots, CompletableFuture<ShardView> result) {
+  ViewRequest(
+      long readIndex, SlotSet slots, Stamping stamping, CompletableFuture<ShardView> result) {
+    this.stamping = stamping;
     this.result = result;
     this.readIndex = readIndex;
     this.slots = slots;
@@ -34,7 +38,10 @@ final class ViewRequest {
       return false;
     }
     if (awaited == null) {
-      awaited = machine.locks().holdersOf(Databases.FIRST, definition::covers);
+      awaited =
+          stamping == Stamping.AT_ONCE
+              ? List.of()
+              : machine.locks().holdersOf(Databases.FIRST, definition::covers);
       nowMillis = host.nowMillis();
     } else {
       nowMillis = Math.min(nowMillis, host.nowMillis()); // The clock may have been reset.

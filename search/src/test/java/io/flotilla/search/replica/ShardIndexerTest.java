@@ -10,6 +10,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.keyspace.StoredValues;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -78,7 +79,9 @@ final class ShardIndexerTest {
   @Test
   void searchWaitsForItsReadIndex() {
     CompletableFuture<ShardView> view = new CompletableFuture<>();
-    replica.index(HASHES).requestViewHere(cluster.leader(2).appliedIndex() + 1, SlotSet.ALL, view);
+    replica
+        .index(HASHES)
+        .requestViewHere(cluster.leader(2).appliedIndex() + 1, SlotSet.ALL, Stamping.NONE, view);
     replica.settle();
     cluster.run("HSET d:{a}2 n 1");
     assertThat(keysOf(view)).containsExactly("d:{a}1", "d:{a}2");

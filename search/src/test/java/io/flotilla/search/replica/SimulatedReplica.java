@@ -16,6 +16,7 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.coordinator.DisturbedCluster;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transactions.Stamping;
 import io.flotilla.statemachine.transcripts.Notation;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -110,7 +111,7 @@ final class SimulatedReplica implements IndexerHost, AutoCloseable {
 
   CompletableFuture<ShardView> request(long id, SlotSet slots) {
     CompletableFuture<ShardView> view = new CompletableFuture<>();
-    index(id).requestViewHere(cluster.leader(shard).appliedIndex(), slots, view);
+    index(id).requestViewHere(cluster.leader(shard).appliedIndex(), slots, Stamping.NONE, view);
     return view;
   }
 

@@ -810,9 +810,11 @@ final class CommandExecutor {
 
   /** Returns null if this shard serves all that the command needs, and otherwise its reply. */
   private @Nullable Reply ownershipRejection(Command command, byte[][] argv) {
-    // A listing would fail a cluster client's script for any lock; see hasClusterScripts.
+    // Below level 7, a cluster client's script has not waited for the locks that a listing meets.
     if (withinScript
-        && (scope.isPlain() || !LockChecks.isListing(command))
+        && (scope.isPlain()
+            || state.featureLevel >= FeatureLevel.WHOLE_LISTINGS
+            || !LockChecks.isListing(command))
         && locks.mustWait(scope, command, argv)) {
       redirection.beforeLockedKey();
       // A script cannot pause, so it sees a locked key like one in a cutover. The slot is not used.

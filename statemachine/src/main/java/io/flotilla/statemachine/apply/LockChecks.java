@@ -19,11 +19,14 @@ import io.flotilla.statemachine.command.SortPatterns;
 import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.scripting.compiler.ListingNames;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.StepCodec;
 import io.flotilla.statemachine.transactions.TransactionId;
 import io.flotilla.statemachine.transactions.TransactionStep;
+import java.util.Arrays;
 import java.util.List;
+import java.util.Locale;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -35,6 +38,7 @@ import org.jspecify.annotations.Nullable;
  *   a command, WATCH, EVALUATE without an ID           waits for the keys that it names
  *   MULTI                                              for those of its commands, and the watched keys
  *   a script or a SORT pattern, which cannot pause     for its slots, or its whole database
+ *   a cluster client's script that names a listing     for the database
  *   FLUSHDB, FLUSHALL, SWAPDB                          for their databases
  *   a listing, such as KEYS, SCAN or DBSIZE            for its database, or the slot that it names
  *   LOCK with waits                                    for the locks of other transactions
@@ -138,7 +142,7 @@ public final class LockChecks {
     return switch (item) {
       case BatchItem.Single single -> mustWait(scope, find(single.argv()), single.argv());
       case BatchItem.LocalRead read -> mustWait(scope, read.command(), read.argv());
-      default -> blocks(footprint(scope, item));
+      default -> blocks(withScripts(footprint(scope, item), scope, item));
     };
   }
 
@@ -197,10 +201,19 @@ public final class LockChecks {
 
   // ---------------------------------------------------------------- footprints
 
-  /**
-   * The keys that an item may use. Other threads may call it, and get those of an earlier level.
-   */
+  /** The keys that an item may use. */
   public LockFootprint footprint(BatchItem item) {
+    LockFootprint footprint = footprintOfArguments(item);
+    return item instanceof BatchItem.Forwarded
+        ? footprint
+        : withScripts(footprint, Scope.CLUSTER, item);
+  }
+
+  /**
+   * The same without the keys that its scripts may list. Other threads may call it, and get those
+   * of an earlier level.
+   */
+  public LockFootprint footprintOfArguments(BatchItem item) {
     return item instanceof BatchItem.Forwarded forwarded
         ? footprint(forwarded.scope(), forwarded.item())
         : footprint(Scope.CLUSTER, item);
@@ -208,6 +221,13 @@ public final class LockChecks {
 
   /** The keys that a command or step may use. */
   public LockFootprint footprint(Scope scope, @Nullable Command command, byte[][] argv) {
+    LockFootprint footprint = footprintOfArguments(scope, command, argv);
+    addListingScript(footprint, scope, command, argv);
+    return footprint;
+  }
+
+  private LockFootprint footprintOfArguments(
+      Scope scope, @Nullable Command command, byte[][] argv) {
     LockFootprint footprint = new LockFootprint();
     TransactionStep.Kind step = StepCodec.kindOf(argv);
     if (step == null) {
@@ -220,10 +240,11 @@ public final class LockChecks {
 
   private LockFootprint footprint(Scope scope, BatchItem item) {
     return switch (item) {
-      case BatchItem.Single single -> footprint(scope, find(single.argv()), single.argv());
-      case BatchItem.LocalRead read -> footprint(scope, read.command(), read.argv());
+      case BatchItem.Single single ->
+          footprintOfArguments(scope, find(single.argv()), single.argv());
+      case BatchItem.LocalRead read -> footprintOfArguments(scope, read.command(), read.argv());
       case BatchItem.Transaction transaction -> footprintOfTransaction(scope, transaction);
-      case BatchItem.Forwarded forwarded -> footprint(forwarded);
+      case BatchItem.Forwarded forwarded -> footprintOfArguments(forwarded);
       case BatchItem.Chunked lost -> new LockFootprint();
     };
   }
@@ -250,6 +271,38 @@ public final class LockChecks {
       }
     }
     return footprint;
+  }
+
+  private LockFootprint withScripts(LockFootprint footprint, Scope scope, BatchItem item) {
+    ReplyRecorder.commandsOf(item)
+        .forEach(argv -> addListingScript(footprint, scope, find(argv), argv));
+    return footprint;
+  }
+
+  /** A plain client's script moves to its coordinator instead. */
+  private void addListingScript(
+      LockFootprint footprint, Scope scope, @Nullable Command command, byte[][] argv) {
+    if (!scope.isPlain()
+        && state.featureLevel >= FeatureLevel.WHOLE_LISTINGS
+        && command != null
+        && command.runsScript()
+        && command.acceptsCount(argv.length)
+        && (namesListing(command, argv[1])
+            || Arrays.stream(argv).skip(3).anyMatch(ListingNames::isName))) {
+      footprint.addDatabase(Databases.FIRST);
+    }
+  }
+
+  private boolean namesListing(Command command, byte[] script) {
+    if (command.fullName().startsWith("fcall")) {
+      var function = state.libraries.set().function(script);
+      return function != null && function.library().namesListing();
+    }
+    if (command.fullName().startsWith("evalsha")) {
+      Script cached = state.scripts.find(Ascii.text(script).toLowerCase(Locale.ROOT));
+      return cached != null && cached.namesListing();
+    }
+    return ListingNames.occurIn(script);
   }
 
   private void addStep(LockFootprint footprint, TransactionStep step) {

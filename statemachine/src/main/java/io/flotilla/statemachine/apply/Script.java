@@ -5,6 +5,7 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.Compiler;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
+import io.flotilla.statemachine.scripting.compiler.ListingNames;
 import io.flotilla.statemachine.scripting.functions.ScriptFlag;
 import io.flotilla.statemachine.scripting.functions.Shebang;
 import io.flotilla.statemachine.scripting.values.LuaError;
@@ -28,6 +29,7 @@ final class Script {
 
   private final String sha1;
   private final byte[] text;
+  private @Nullable Boolean namesListing;
 
   Script(byte[] text) {
     this.text = text;
@@ -40,6 +42,14 @@ final class Script {
 
   byte[] text() {
     return text;
+  }
+
+  /** See {@link ListingNames#occurIn}. */
+  boolean namesListing() {
+    if (namesListing == null) {
+      namesListing = ListingNames.occurIn(text);
+    }
+    return namesListing;
   }
 
   /** Whether the source is longer than nodes accept. A script cached by an older release may be. */

@@ -23,6 +23,7 @@ import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
 import io.flotilla.statemachine.keyspace.StoredValues;
 import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
@@ -240,7 +241,12 @@ public final class ShardStateMachine {
       case LogEntry.Libraries all -> state.libraries.replace(all.version(), all.texts());
       case LogEntry.Scripts scripts ->
           scripts.texts().forEach(text -> state.scripts.add(text.toByteArray(), false));
-      case LogEntry.Move move -> moves.apply(move.step());
+      case LogEntry.Move move -> {
+        moves.apply(move.step());
+        participant
+            .stamps()
+            .applied(Dependencies.fromProto(move.step().getFinish().getAfterList()));
+      }
       case LogEntry.Chunk chunk ->
           state.chunkedCommands.add(
               chunk.chunkedId(), chunk.chunkIndex(), chunk.content(), state.replicatedTimeMillis);

@@ -50,6 +50,7 @@ public final class TransactionParticipant {
   private final SlotMoves moves;
   private final ReservedGrowth reserved = new ReservedGrowth();
   private final TransactionEvaluator evaluator;
+  private final ListingStamps stamps;
   private ShardState state;
 
   TransactionParticipant(
@@ -58,6 +59,7 @@ public final class TransactionParticipant {
     this.blocking = blocking;
     this.moves = moves;
     this.evaluator = new TransactionEvaluator(executor, reserved, state);
+    this.stamps = new ListingStamps(executor.locks(), state);
     this.state = state;
   }
 
@@ -65,6 +67,12 @@ public final class TransactionParticipant {
   void rebind(ShardState newState) {
     state = newState;
     evaluator.rebind(state);
+    stamps.rebind(state);
+  }
+
+  /** The source of the stamps that show whether a listing has part of a transaction. */
+  public ListingStamps stamps() {
+    return stamps;
   }
 
   /** The transactions that hold locks or have a commit record on this shard. */
@@ -158,6 +166,7 @@ public final class TransactionParticipant {
       case TransactionStep.Resolve resolve -> resolve(resolve);
       case TransactionStep.Forget forget -> {
         forget.ids().forEach(state.transactions::forget);
+        stamps.applied(forget.after());
         yield Reply.OK;
       }
       case TransactionStep.Await await -> await(await, name);
@@ -269,6 +278,7 @@ public final class TransactionParticipant {
       return Refusal.LOCKS_LOST.toReply();
     }
     if (!decide.others().isEmpty()) {
+      stamps.applied(decide.after());
       state.transactions.addRecord(
           id, new CommitRecord(state.replicatedTimeMillis, decide.others()));
     }
@@ -287,6 +297,7 @@ public final class TransactionParticipant {
 
   private Reply commit(TransactionStep.Commit commit) {
     if (state.transactions.holder(commit.id()) != null && !commit.effects().isEmpty()) {
+      stamps.applied(commit.after());
       executor.changes().beginPart(commit.id(), List.of());
     }
     Reply reply = finish(commit.id(), commit.effects());

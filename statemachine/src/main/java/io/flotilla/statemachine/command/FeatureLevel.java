@@ -290,6 +290,9 @@ public final class FeatureLevel {
   /** From this level on, measuring a script's memory keeps the values that a call is passing. */
   public static final int SAFE_LUA_MEASUREMENT = 7;
 
+  /** From this level on, listings and searches prove that they show no part of a transaction. */
+  public static final int WHOLE_LISTINGS = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

@@ -301,11 +301,11 @@ public final class StepCodec {
     return new TransactionId(shard(source), source.varint(), source.varint());
   }
 
-  private static ByteSink write(ShardId shard, ByteSink sink) {
+  static ByteSink write(ShardId shard, ByteSink sink) {
     return sink.raw(HexFormat.of().parseHex(shard.hex()), 0, SHARD_BYTES);
   }
 
-  private static ShardId shard(ByteSource source) {
+  static ShardId shard(ByteSource source) {
     return new ShardId(HexFormat.of().formatHex(source.raw(SHARD_BYTES)));
   }
 
@@ -325,7 +325,7 @@ public final class StepCodec {
     return database;
   }
 
-  private static <T> void writeAll(Collection<T> elements, ByteSink sink, Consumer<T> writer) {
+  static <T> void writeAll(Collection<T> elements, ByteSink sink, Consumer<T> writer) {
     sink.varint(elements.size());
     elements.forEach(writer);
   }

@@ -101,6 +101,50 @@ final class LockChecksTest {
         .isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
   }
 
+  @ParameterizedTest
+  @CsvSource(
+      delimiter = '|',
+      textBlock =
+          """
+          return(redis.call('dbsize'))                        | true
+          return(redis.call('KEYS',ARGV[1]))                  | true
+          return(redis.call('cluster','countkeysinslot',1))   | true
+          return(redis.call('get',KEYS[1]))                   | false
+          """)
+  void clusterScriptThatNamesAListingWaitsForTheDatabase(String script, boolean waits) {
+    String sha1 =
+        Ascii.text(((Reply.Bulk) shard.batch(single("SCRIPT LOAD " + script))[0]).bytes());
+    TransactionId id = lock("a");
+    List<BatchItem> calls =
+        List.of(
+            single("EVAL " + script + " 1 b *"),
+            single("EVALSHA " + sha1 + " 1 b *"),
+            transaction("GET b", "EVALSHA " + sha1 + " 1 b *"));
+    for (BatchItem call : calls) {
+      assertThat(shard.batch(call)[0] instanceof Reply.Deferred).isEqualTo(waits);
+      assertThat(shard.machine.locks().blocks(shard.machine.locks().footprint(call)))
+          .isEqualTo(waits);
+    }
+    shard.batch(commit(id));
+    calls.forEach(call -> assertThat(shard.batch(call)[0]).isNotEqualTo(Reply.DEFERRED));
+  }
+
+  @Test
+  void clusterScriptNeverListsALockedDatabase() {
+    String computed = "EVAL return(redis.call('db'..'size')) 1 b";
+    lock("a");
+    assertThat(shard.batch(single("EVAL return(redis.call(ARGV[1])) 1 b dbsize"))[0])
+        .isEqualTo(Reply.DEFERRED);
+    assertThat(shard.batch(single(computed))[0]).isInstanceOf(Reply.Error.class);
+
+    shard = new PlainShard();
+    shard.apply(new LogEntry.Raise(shard.nowMillis, FeatureLevel.WHOLE_LISTINGS - 1));
+    lock("a");
+    assertThat(shard.batch(single(computed), single("EVAL return(redis.call('dbsize')) 1 b")))
+        .as("in the log of an earlier level")
+        .containsExactly(Reply.ZERO, Reply.ZERO);
+  }
+
   @Test
   void clusterScanInATransactionWaits() {
     lock("a");

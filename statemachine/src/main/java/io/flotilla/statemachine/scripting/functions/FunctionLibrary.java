@@ -6,6 +6,7 @@ import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
+import io.flotilla.statemachine.scripting.compiler.ListingNames;
 import io.flotilla.statemachine.scripting.interpreter.Host;
 import io.flotilla.statemachine.scripting.interpreter.Interpreter;
 import io.flotilla.statemachine.scripting.libraries.RedisLibrary;
@@ -51,6 +52,7 @@ public final class FunctionLibrary {
   private final ByteString text;
   private final String name;
   private final FunctionCode code;
+  private final boolean namesListing;
   private final List<RegisteredFunction> functions;
 
   /**
@@ -61,6 +63,7 @@ public final class FunctionLibrary {
   public FunctionLibrary(ByteString text) {
     byte[] bytes = text.toByteArray();
     this.text = text;
+    this.namesListing = ListingNames.occurIn(bytes);
     this.name = Shebang.libraryName(bytes);
     this.code = compile(Shebang.strip(bytes));
     this.functions = register(code);
@@ -96,6 +99,11 @@ public final class FunctionLibrary {
   /** The source code, as loaded. */
   public ByteString text() {
     return text;
+  }
+
+  /** See {@link ListingNames#occurIn}. */
+  public boolean namesListing() {
+    return namesListing;
   }
 
   /** The heap size of the compiled code. */
