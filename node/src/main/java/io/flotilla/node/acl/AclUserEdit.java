@@ -33,8 +33,7 @@ final class AclUserEdit {
    * Returns the user that results from the rules. Throws a {@link CommandException} with Redis's
    * error text if a rule is invalid.
    */
-  static AclUser apply(
-      AclUser before, List<String> args, Predicate<String> isCommand) {
+  static AclUser apply(AclUser before, List<String> args, Predicate<String> isCommand) {
     if (Selector.hasSpaces(before.name())) {
       throw new CommandException("ERR Usernames can't contain spaces or null characters");
     }

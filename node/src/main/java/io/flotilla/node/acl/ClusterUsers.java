@@ -190,9 +190,7 @@ public final class ClusterUsers {
     String name = tokens.get(1);
     AclUser user =
         AclUserEdit.apply(
-            AclUser.newUser(name),
-            tokens.subList(2, tokens.size()),
-            absent::isValidInFile);
+            AclUser.newUser(name), tokens.subList(2, tokens.size()), absent::isValidInFile);
     if (name.getBytes(StandardCharsets.UTF_8).length > MetadataLimits.MAX_NAME_BYTES
         || user.withCreationVersion(Long.MAX_VALUE).serialize().size()
             > MetadataLimits.MAX_VALUE_BYTES) {

@@ -39,7 +39,7 @@ final class PendingExec {
   private final boolean changesSession;
 
   private int missing;
-  private long nodeReplyBytes;
+  private final NodeReplyLimit replyLimit = new NodeReplyLimit();
   private List<? extends Reply> shardReplies = List.of();
   private int nextShardReply;
   private boolean timesEachCommand;
@@ -215,17 +215,19 @@ final class PendingExec {
   /** A fast command's reply is no larger than its request, so it is not limited. */
   private void runOnNode(int at, ClientRequest command, @Nullable Reply fromShard) {
     boolean limited = !command.entry().command().has(CommandFlag.FAST);
-    if (limited && nodeReplyBytes > NodeReplyLimit.MAX_BYTES) {
+    if (limited && replyLimit.refuses(command.entry().command())) {
       command.entry().recordRejection();
       put(at, NodeReplyLimit.EXCEEDED);
       return;
     }
-    nodeReplyBytes += limited ? AWAITED_REPLY_BYTES : 0;
+    if (limited) {
+      replyLimit.add(command.entry().command(), AWAITED_REPLY_BYTES);
+    }
     NodeCommand.ReplyCallback callback =
         reply -> {
           if (limited) {
             long bytes = ReplySize.of(reply);
-            nodeReplyBytes += bytes - AWAITED_REPLY_BYTES;
+            replyLimit.add(command.entry().command(), bytes - AWAITED_REPLY_BYTES);
             session.flow().hold(exec, bytes);
           }
           onAwaitedReply(at, reply);

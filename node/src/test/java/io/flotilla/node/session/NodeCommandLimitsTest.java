@@ -76,6 +76,14 @@ final class NodeCommandLimitsTest {
   }
 
   @Test
+  void aChangeRunsAfterReportsHaveReachedTheLimit() {
+    queue(300, "COMMAND");
+    client.expect("CONFIG SET slowlog-max-len 77", "QUEUED");
+    assertThat(client.call("EXEC").endsWith("16777216 bytes, OK]")).isTrue();
+    assertThat(client.call("CONFIG GET slowlog-max-len")).contains("77");
+  }
+
+  @Test
   void transactionOfManyPublishesIsNotLimited() {
     queue(5000, "PUBLISH c m");
     assertThat(client.call("EXEC")).doesNotContain("error");

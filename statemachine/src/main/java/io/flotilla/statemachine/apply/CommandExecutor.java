@@ -96,7 +96,7 @@ final class CommandExecutor {
   private boolean overLimit;
   private boolean fromMigration;
   private long publishedBytes;
-  private boolean lastCallMetLimit;
+  private @Nullable String catchableLimit;
 
   /** Resource usage of a read outside the log. */
   static final class ReadCost {
@@ -299,21 +299,17 @@ final class CommandExecutor {
   }
 
   /**
-   * Notes that the running call fails at a limit which the meter does not enforce. A script that
-   * catches the error may go on.
+   * Notes the error of a limit that the meter does not enforce. It stops the item only if its
+   * script passes it on.
    */
-  void noteLimit() {
-    lastCallMetLimit = true;
+  void noteLimit(String errorText) {
+    catchableLimit = errorText;
   }
 
-  /** Called before each call of a script. */
-  void beginScriptCall() {
-    lastCallMetLimit = false;
-  }
-
-  /** Whether the error of the item's last command is that of a limit which Redis lacks. */
-  boolean failedAtLimit() {
-    return lastCallMetLimit || context.meter().hasRejected();
+  /** Whether this error of the item's last command is that of a limit which Redis lacks. */
+  boolean isLimit(Reply.Error error) {
+    return context.meter().hasRejected()
+        || (catchableLimit != null && error.text().contains(catchableLimit));
   }
 
   /** Stops counting the growth of the item, which has been undone. */
@@ -359,7 +355,7 @@ final class CommandExecutor {
     overLimit = false;
     fromMigration = false;
     publishedBytes = 0;
-    lastCallMetLimit = false;
+    catchableLimit = null;
     random.reseed(randomSeed);
   }
 
@@ -466,7 +462,6 @@ final class CommandExecutor {
     List<Reply> replies = new ArrayList<>(commands.size());
     for (byte[][] argv : commands) {
       Command command = findLogged(argv);
-      lastCallMetLimit = false;
       Reply reply = isSelect(argv) ? select(argv) : nodeCommands.call(command, argv);
       if (reply == null) {
         reply = command == null ? unknown(argv) : callQueued(replies.size(), command, argv);

@@ -28,12 +28,12 @@ import org.jspecify.annotations.Nullable;
  * RecordedReplies}, and a call that has none fails on all replicas.
  */
 final class ReplicaLocalValues {
-  private static final Reply NO_REPLY =
+  private static final Reply.Error NO_REPLY =
       Reply.error(
           "ERR The leader did not record the reply to this call. Write the command and its arguments"
               + " literally in redis.call(), or use a read-only script command such as EVAL_RO");
 
-  private static final Reply NO_ACCESS_STATS =
+  private static final Reply.Error NO_ACCESS_STATS =
       Reply.error(
           "ERR The leader did not record the access statistics of this key. Inspect fewer keys per"
               + " script or transaction, pass them in KEYS, or use a read-only script command such as EVAL_RO");
@@ -215,8 +215,8 @@ final class ReplicaLocalValues {
   }
 
   /** Returns this error, for a call that fails because the entry lacks its reply. */
-  Reply missing(Reply error) {
-    executor.noteLimit();
+  Reply missing(Reply.Error error) {
+    executor.noteLimit(error.text());
     return error;
   }
 }

@@ -83,13 +83,17 @@ final class ScriptCalls implements Host {
   }
 
   @Override
+  public void metLimit(String message) {
+    executor.noteLimit(message);
+  }
+
+  @Override
   public int featureLevel() {
     return context.featureLevel();
   }
 
   @Override
   public Reply call(byte[][] argv) {
-    executor.beginScriptCall();
     budget.chargeSteps(scriptBudget.callSteps());
     Command command = executor.find(argv);
     Denial denial =

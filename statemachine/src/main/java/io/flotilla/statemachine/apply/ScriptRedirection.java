@@ -205,7 +205,7 @@ final class ScriptRedirection {
   void beforeLockedKey() {
     redirect();
     if (state.featureLevel >= FeatureLevel.WHOLE_REQUESTS) {
-      executor.noteLimit();
+      executor.noteLimit(LOCKED);
       throw new ScriptAborted(LOCKED);
     }
   }

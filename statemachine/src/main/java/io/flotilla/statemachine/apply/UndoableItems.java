@@ -127,7 +127,7 @@ final class UndoableItems {
 
   /** Stops the item if one of its own commands has failed at a limit. */
   void check(Reply reply, boolean inTransaction) {
-    if (stopsWhole && reply instanceof Reply.Error error && executor.failedAtLimit()) {
+    if (stopsWhole && reply instanceof Reply.Error error && executor.isLimit(error)) {
       throw new Undo(inTransaction ? RedisErrors.execAbort(error) : error);
     }
   }

@@ -239,6 +239,16 @@ public final class WriteContext extends ReadContext {
     }
   }
 
+  /**
+   * Stops the command's script or transaction, which undoes what the command has changed so far.
+   * Does nothing for a single command, whose reply must report the limit.
+   */
+  public void stopIfUndoable(Reply.Error limit) {
+    if (isInTransaction() && featureLevel() >= FeatureLevel.WHOLE_REQUESTS) {
+      throw CommandException.ofLimit(limit);
+    }
+  }
+
   /** Calls {@link #checkFree} for a TTL, unless the key has one. */
   public void checkFreeForTtl(byte[] key) {
     checkFree(expiresAtMillis(key) == Expirable.NEVER ? TTL_BYTES : 0);

@@ -177,7 +177,7 @@ public final class Databases {
     if (one == other) {
       return 0;
     }
-    shared.undo.beforeReplacing();
+    shared.undo.beforeReplacing(one == FIRST || other == FIRST);
     shared.undo.saveOnce(this, this::saveOrder);
     Collections.swap(Arrays.asList(keyspaces), one, other);
     keyspaces[one].replaceDatabase(one);

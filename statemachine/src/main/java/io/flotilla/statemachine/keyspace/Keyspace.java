@@ -561,12 +561,14 @@ public final class Keyspace {
     long oldSaved = entry.savedBytes();
     int oldClass = entry.sizeClass();
     int accessBits = entry.accessBits();
+    boolean replaces = shared.undo.isRecording() && !entry.holds(value);
     reportStored(key, entry); // for its old type
     entry.store(key, value, words, 0, shared.pagePool);
     shared.hasUnpagedKeys |= unpaged.stored(key, value);
     entry.accessBits(accessBits);
     entry.version(version);
     long grown = entry.bytes() - oldBytes;
+    shared.undo.dropped(replaces ? oldBytes : Math.max(0, -grown));
     long saved = entry.savedBytes() - oldSaved;
     if (grown != 0 || saved != 0) { // accessing the table is a likely cache miss
       bytes.add(table(slotOf(key)), grown, saved);
@@ -642,6 +644,7 @@ public final class Keyspace {
     Value value = entry.value(hash);
     beforeModifying(key, entry);
     reportChanged(key);
+    shared.undo.dropped(-entry.bytes());
     unlink(key, entry);
     return value;
   }
@@ -668,7 +671,7 @@ public final class Keyspace {
    * Removes all keys in the slots that match the predicate. Running walks retain what they need.
    */
   public void clear(java.util.function.IntPredicate slots) {
-    shared.undo.beforeReplacing();
+    shared.undo.beforeReplacing(database == Databases.FIRST);
     WriteListener listener = shared.writeListener;
     boolean listsKeys = listener != null && listener.flushing(this);
     boolean addsTombstones = shared.exactWatch && keys <= Tombstones.MAX_FLUSHED_KEYS;
@@ -1254,6 +1257,7 @@ public final class Keyspace {
     shared.copies.superseded(this, key);
     unpaged.removed(key);
     walks.removed(entry);
+    shared.undo.dropped(entry.bytes());
     bytes.add(table, -entry.bytes(), -entry.savedBytes());
     sizes.add(table, entry.sizeClass(), -1);
     countTtl(table, entry.keyExpiresAtMillis(), Expirable.NEVER);

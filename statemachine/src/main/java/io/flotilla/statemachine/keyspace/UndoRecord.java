@@ -23,8 +23,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p><b>Memory.</b> Half of the allowance is for small values, which are saved as copies. The other
  * half is for large values and flushed tables. They take additional memory only for the parts that
- * writes copy, and for the data that the item stores in their place. When a half is used up, its
- * values move to an {@link UndoSpill}. That differs between replicas, and affects no result.
+ * writes copy, and for the data that the item stores in place of what it has dropped. When a half
+ * is used up, its values move to an {@link UndoSpill}. That differs between replicas, and affects
+ * no result.
  *
  * <p>Invariants: a key that has the item's version is recorded, and so is every key of a flushed
  * slot. If a key has several saved states, the first in the spill is the earliest.
@@ -37,6 +38,9 @@ public final class UndoRecord {
 
   /** A write to a stream does not report the nodes that it copies for consumers and producers. */
   private static final int STREAM_NODE_BYTES = 256;
+
+  /** Several times the memory of an entry without its value. */
+  private static final int COSTLY_BYTES = 512;
 
   /** A map that has held more keys is replaced, because clearing it visits its whole capacity. */
   private static final int MAX_REUSED_KEYS = 48;
@@ -68,13 +72,17 @@ public final class UndoRecord {
     /** Whether the value is the object that the keyspace had, and may still have. */
     boolean isOriginal;
 
+    boolean wasAbsent;
     boolean isLarge;
     boolean isSpilled;
 
     /** Set once the original may be modified in place. */
     @Nullable Checkpoint checkpoint;
 
-    /** The number of the last command that may have modified the value in place. */
+    /** Whether saving the key again would cost much more than keeping this entry. */
+    boolean isCostly;
+
+    /** The number of the last command that may have modified the saved value in place. */
     long modifiedBy = -1;
 
     Entry(Keyspace keyspace, byte[] key) {
@@ -110,7 +118,7 @@ public final class UndoRecord {
 
   private boolean recording;
   private boolean savesDeletions;
-  private boolean hasReplaced;
+  private boolean hasReplacedFirst;
   private long command;
   private @Nullable Limit limit;
 
@@ -121,6 +129,7 @@ public final class UndoRecord {
   private long largeBytes;
   private long copiedBytes;
   private long storedBytes;
+  private long droppedBytes;
 
   UndoRecord(SharedKeyspaceState shared) {
     this.shared = shared;
@@ -151,6 +160,7 @@ public final class UndoRecord {
     largeBytes = 0;
     copiedBytes = 0;
     storedBytes = 0;
+    droppedBytes = 0;
   }
 
   /** Stops recording, which makes the changes so far permanent. */
@@ -167,7 +177,7 @@ public final class UndoRecord {
   private void clear() {
     recording = false;
     savesDeletions = false;
-    hasReplaced = false;
+    hasReplacedFirst = false;
     limit = null;
     spills = null;
     if (entries.size() > MAX_REUSED_KEYS || spill != null) {
@@ -237,7 +247,7 @@ public final class UndoRecord {
     if (limit != null && !stored.isPacked() && CopyCosts.isShared(stored.value(keyspace.hash()))) {
       limit.beforeCopying();
     }
-    if (entry == null || !recording) {
+    if (entry == null || !recording || entry.wasAbsent) {
       return;
     }
     entry.modifiedBy = command;
@@ -262,7 +272,9 @@ public final class UndoRecord {
     }
     smallBytes += KEY_BYTES + key.length;
     Value value = null;
+    entry.wasAbsent = stored == null;
     if (stored != null) {
+      entry.isCostly = stored.bytes() >= COSTLY_BYTES;
       entry.state = stateOf(keyspace, key, stored);
       value = entry.state.value();
       entry.isOriginal = !stored.isPacked();
@@ -304,12 +316,17 @@ public final class UndoRecord {
     }
   }
 
+  /** Called when this much data leaves the keyspace, or returns under another name if negative. */
+  void dropped(long bytes) {
+    droppedBytes += bytes;
+  }
+
   /** Called before a flush or a swap. */
-  void beforeReplacing() {
+  void beforeReplacing(boolean firstDatabase) {
     if (limit != null) {
       drop();
     }
-    hasReplaced = recording;
+    hasReplacedFirst |= recording && firstDatabase;
   }
 
   /** Called before a flush drops a table. */
@@ -318,6 +335,7 @@ public final class UndoRecord {
     if (recording && !flushed.containsKey(slot)) {
       flushed.put(slot, table);
       largeBytes += keyspace.bytesOf(table);
+      droppedBytes += keyspace.bytesOf(table);
     }
   }
 
@@ -334,26 +352,36 @@ public final class UndoRecord {
       smallBytes = 0;
       spillEntries(false);
     }
-    if (copiedBytes + Math.min(largeBytes, storedBytes) > halfAllowanceBytes) {
+    long displacedBytes = Math.min(Math.min(largeBytes, droppedBytes), storedBytes);
+    if (copiedBytes + displacedBytes > halfAllowanceBytes) {
       largeBytes = 0;
       copiedBytes = 0;
       storedBytes = 0;
+      droppedBytes = 0;
       spillEntries(true);
       spillTables();
     }
   }
 
-  /**
-   * Keeps an entry without its value if its key could otherwise be saved again in the middle of a
-   * change, or at the cost of a large value.
-   */
   private void spillEntries(boolean large) {
     for (Entry each : entries.values()) {
       if (!each.isSpilled && each.isLarge == large) {
         spill(each);
       }
     }
-    entries.values().removeIf(each -> each.isSpilled && !each.isLarge && each.modifiedBy < command);
+    entries.values().removeIf(each -> each.isSpilled && !staysAfterSpill(each));
+  }
+
+  /**
+   * Whether the key could otherwise be saved again in the middle of a change, or repeatedly by
+   * writes that keep its version.
+   */
+  private boolean staysAfterSpill(Entry entry) {
+    if (entry.modifiedBy == command) {
+      return true;
+    }
+    KeyEntry stored = entry.isCostly ? entry.keyspace.find(entry.key) : null;
+    return stored != null && stored.version() != shared.version;
   }
 
   private void spill(Entry entry) {
@@ -429,7 +457,7 @@ public final class UndoRecord {
     }
     actions.values().forEach(Runnable::run);
     shared.tombstones.rollBack();
-    if (hasReplaced && shared.storeListener != null) {
+    if (hasReplacedFirst && shared.storeListener != null) {
       shared.storeListener.replaced();
     }
     clear();

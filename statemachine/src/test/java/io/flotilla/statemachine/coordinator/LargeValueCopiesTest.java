@@ -119,10 +119,11 @@ final class LargeValueCopiesTest extends ClusterScenarios {
     long bytes = shard.leader.bytes();
     for (int i = 0; i < TestScale.of(60); i++) {
       shard.budget = new EntryBudget(1 << 30, 1 << 30, 20_000 + random.nextInt(200_000), 1 << 30);
-      undo(
-          commands(kind, random.nextBoolean() ? "RENAME b {b}3" : "DEL b").stream()
-              .filter(line -> !line.startsWith("GET ")) // Its reply would exceed the limit.
-              .toList());
+      List<String> lines = commands(kind, random.nextBoolean() ? "RENAME b {b}3" : "DEL b");
+      assertThat(runBeforeOtherShard(lines))
+          .satisfiesAnyOf(
+              reply -> assertThat(reply).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR),
+              reply -> assertThat(shown(reply)).matches("-EXECABORT .* OOM .*"));
       assertThat(shard.leader.bytes()).isEqualTo(bytes);
     }
     shard.budget = EntryBudget.UNLIMITED;
@@ -134,8 +135,12 @@ final class LargeValueCopiesTest extends ClusterScenarios {
   }
 
   private void undo(List<String> lines) {
+    assertThat(runBeforeOtherShard(lines)).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
+  }
+
+  private Reply runBeforeOtherShard(List<String> lines) {
     String[] all = Stream.concat(lines.stream(), Stream.of(OTHER_SHARD)).toArray(String[]::new);
-    assertThat(shard.run(0, transaction(all))).isEqualTo(Reply.NoReply.NEEDS_COORDINATOR);
+    return shard.run(0, transaction(all));
   }
 
   private static byte[] dump(SimulatedShard owner) {

@@ -314,7 +314,7 @@ final class LimitSearchTest {
 
   // ---------------------------------------------------------------- observations
 
-  private static String keys(SimulatedShard shard, boolean withVersions) {
+  static String keys(SimulatedShard shard, boolean withVersions) {
     Digest digest = new Digest();
     shard.leader.visitKeys(
         SlotSet.ALL,

@@ -10,11 +10,17 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkQueue;
+import io.flotilla.testing.TestScale;
+import io.flotilla.testing.TestSeed;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Map;
+import java.util.Random;
 import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -120,6 +126,12 @@ final class StoppedRequestsTest extends ClusterScenarios {
     assertThat(
             shown(shard.run(script("pcall(c, 'OBJECT', 'IDLETIME', 's') return c('INCR', 'n')"))))
         .isEqualTo("1");
+    assertThat(
+            shown(
+                shard.run(
+                    script("c('INCR', 'n') pcall(c, 'OBJECT', 'IDLETIME', 's') error('mine')"))))
+        .contains("mine");
+    assertThat(multi("GET n")).isEqualTo("2");
   }
 
   @Test
@@ -240,6 +252,91 @@ final class StoppedRequestsTest extends ClusterScenarios {
     assertStopped(script("for i = 1, 999 do " + write + " end"), TOO_LARGE);
     assertThat(spilledBytes).isPositive();
     assertThat(((Reply.Bulk) shard.read("DUMP b")).bytes()).isEqualTo(before);
+  }
+
+  @Test
+  void aKeyThatIsCreatedAgainAfterASpillInRenameIsRemoved() {
+    shard.run(script("for i = 1, 600 do c('SET', 'old' .. i, string.rep('x', 1000)) end"));
+    shard.budget = new EntryBudget(PLENTY, 50 << 20, 1 << 20, PLENTY);
+    assertStopped(
+        script(
+            "for i = 1, 600 do c('SET', 'tmp', string.rep('y', 5000)) c('DEL', 'old' .. i) c('RENAME', 'tmp', 'k' .. i) end"),
+        "SET tmp left",
+        script("for i = 1, 5000 do c('SET', 'n' .. i, i) end"),
+        TOO_LARGE);
+    assertThat(multi("GET tmp", "DBSIZE")).isEqualTo("nil 600");
+  }
+
+  /** With so little memory, the record spills within nearly every command. */
+  @Test
+  void spillsAtAnyPointOfARandomTransactionLeaveNoTrace() {
+    Random random = new Random(TestSeed.get());
+    List<String> templates =
+        List.of(
+            "SET K V",
+            "DEL K",
+            "RENAME K K",
+            "COPY K K REPLACE",
+            "MOVE K 1",
+            "RPUSH K V",
+            "LMOVE K K LEFT RIGHT",
+            "LREM K 1 none",
+            "EXPIRE K 100",
+            "XGROUP CREATE K V 0 MKSTREAM",
+            "SELECT 0",
+            "SELECT 1",
+            "FLUSHDB",
+            "SWAPDB 0 1");
+    Supplier<Stream<String>> lines =
+        () ->
+            random
+                .ints(12, 0, templates.size())
+                .mapToObj(i -> Pattern.compile("\\b[KV]\\b").matcher(templates.get(i)))
+                .map(each ->
+                    each.replaceAll(it ->
+                        it.group().equals("K")
+                            ? "k" + random.nextInt(4)
+                            : "v".repeat(1 << random.nextInt(16))));
+    for (int i = 0; i < TestScale.of(1500); i++) {
+      shard.budget = new EntryBudget(PLENTY, 50 << 20, PLENTY, PLENTY);
+      multi(lines.get().filter(line -> !line.equals("FLUSHDB")).toArray(String[]::new));
+      String before = LimitSearchTest.keys(shard, /* withVersions= */ true);
+      shard.budget = new EntryBudget(PLENTY, 50 << 20, 1500 + random.nextInt(2000), PLENTY);
+      assertStopped(Stream.concat(lines.get(), Stream.of(TOO_LARGE)).toArray(String[]::new));
+      assertThat(LimitSearchTest.keys(shard, /* withVersions= */ true)).isEqualTo(before);
+    }
+  }
+
+  @Test
+  void writesThatKeepAVersionSpillTheirKeyOnce() {
+    shard.run(script("for i = 1, 100 do c('HSET', 'h' .. i, 'f', string.rep('x', 9000)) end"));
+    shard.budget = new EntryBudget(PLENTY, 50 << 20, 1 << 20, PLENTY);
+    assertStopped(
+        script("for n = 0, 4999 do c('HDEL', 'h' .. n % 100 + 1, 'none') end"), TOO_LARGE);
+    assertThat(spilledBytes).isBetween(1L, 1_000_000L);
+  }
+
+  @Test
+  void aLargeValueSpillsOnlyIfOtherDataTakesItsPlace() {
+    shard.run(script("for i = 1, 1000 do c('RPUSH', 'q', string.rep('x', 5000)) end"));
+    shard.budget = new EntryBudget(PLENTY, 50 << 20, 1 << 20, PLENTY);
+    assertStopped("RPUSH q job", "RENAME q r", "SETRANGE blob 3000000 x", TOO_LARGE);
+    assertThat(spilledBytes).isZero();
+    assertStopped("LTRIM q 0 9", "SETRANGE blob 3000000 x", TOO_LARGE);
+    assertThat(spilledBytes).isGreaterThan(5_000_000);
+    assertThat(multi("LLEN q")).isEqualTo("1000");
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "c('BF.RESERVE', 'f', 0.0001, 10000, 'EXPANSION', 32768) for i = 1, 11000 do c('BF.MADD', 'f', i) end",
+        "c('CF.RESERVE', 'f', 16384, 'EXPANSION', 32768) for i = 1, 20000 do c('CF.INSERT', 'f', 'ITEMS', i) end",
+        "assert(loadstring(string.rep(' ', 800000)))"
+      })
+  void aScriptIsUndoneAtTheSizeOfAFilterOrAChunk(String source) {
+    assertThat(shown(shard.run(script("c('INCR', 'n') " + source)))).startsWith("-ERR");
+    assertThat(multi("DBSIZE")).isEqualTo("0");
   }
 
   @Test

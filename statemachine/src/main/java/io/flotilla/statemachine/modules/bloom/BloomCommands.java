@@ -165,6 +165,9 @@ public final class BloomCommands {
     for (byte[] item : items) {
       BloomFilter.Added added = filter.add(item);
       if (added == BloomFilter.Added.FULL) {
+        if (filter.scaling) {
+          context.stopIfUndoable(CANNOT_GROW);
+        }
         replies.add(filter.scaling ? CANNOT_GROW : NONSCALING_FULL);
         break;
       }

@@ -188,8 +188,7 @@ public final class CuckooCommands {
   private static Reply add(
       WriteContext context, Arguments arguments, boolean ifAbsent, String event) {
     CuckooFilter filter = open(context, arguments, defaultShape(DEFAULT_CAPACITY));
-    Result result =
-        insertAll(context.meter(), filter, itemsFrom(arguments, 2), ifAbsent).getFirst();
+    Result result = insertAll(context, filter, itemsFrom(arguments, 2), ifAbsent).getFirst();
     if (result == Result.NO_ROOM) {
       return filter.layers.size() >= CuckooInsertion.MAX_LAYERS ? TOO_MANY_LAYERS : FULL;
     }
@@ -216,8 +215,7 @@ public final class CuckooCommands {
     checkArity(i + 1 < arguments.count(), event);
     check(creates || context.exists(arguments.at(1)), NOT_FOUND);
     CuckooFilter filter = open(context, arguments, shape);
-    List<Result> results =
-        insertAll(context.meter(), filter, itemsFrom(arguments, i + 1), ifAbsent);
+    List<Result> results = insertAll(context, filter, itemsFrom(arguments, i + 1), ifAbsent);
     if (results.contains(Result.INSERTED)) {
       changed(context, arguments, filter, event);
     }
@@ -233,7 +231,8 @@ public final class CuckooCommands {
   }
 
   private static List<Result> insertAll(
-      Meter meter, CuckooFilter filter, List<byte[]> items, boolean ifAbsent) {
+      WriteContext context, CuckooFilter filter, List<byte[]> items, boolean ifAbsent) {
+    Meter meter = context.meter();
     meter.work(SketchCommands.hashSteps(items));
     CuckooInsertion insertion = new CuckooInsertion(filter, meter);
     List<Result> results = new ArrayList<>(items.size());
@@ -246,6 +245,9 @@ public final class CuckooCommands {
         } else {
           results.add(insertion.insert(hash) ? Result.INSERTED : Result.NO_ROOM);
         }
+      }
+      if (insertion.hasMetSizeLimit) {
+        context.stopIfUndoable(SketchCommands.TOO_LARGE);
       }
     } catch (CommandException rejected) {
       insertion.rollBack();

@@ -26,6 +26,9 @@ final class CuckooInsertion {
 
   private int writes;
 
+  /** Whether an item was refused because the filter would exceed {@link Sketch#MAX_BYTES}. */
+  boolean hasMetSizeLimit;
+
   CuckooInsertion(CuckooFilter filter, Meter meter) {
     this.filter = filter;
     this.meter = meter;
@@ -86,9 +89,11 @@ final class CuckooInsertion {
 
   private boolean grow() {
     long bytes = (long) filter.layers.getLast().length() * filter.shape.expansion();
-    if (bytes == 0
-        || filter.layers.size() >= MAX_LAYERS
-        || filter.tableBytes() + bytes > Sketch.MAX_BYTES) {
+    if (bytes == 0 || filter.layers.size() >= MAX_LAYERS) {
+      return false;
+    }
+    if (filter.tableBytes() + bytes > Sketch.MAX_BYTES) {
+      hasMetSizeLimit = true;
       return false;
     }
     meter.store(Sketch.layerFootprint(bytes));

@@ -105,7 +105,7 @@ final class DocumentUpdate {
       int depth = match.depth();
       budget.work(depth);
       if (depth + height > JsonLimits.MAX_DEPTH) {
-        throw CommandException.ofLimit(new Reply.Error(JsonLimits.TOO_DEEP));
+        throw new CommandException(JsonLimits.TOO_DEEP);
       }
     }
   }

@@ -204,7 +204,7 @@ final class JsonGetCommands {
     long length = JsonWriter.measure(format, content);
     meter.reply(1, length);
     if (length > StringValue.MAX_LENGTH) {
-      throw new CommandException(RedisErrors.STRING_TOO_LONG);
+      throw CommandException.ofLimit(RedisErrors.STRING_TOO_LONG);
     }
     meter.work(length / TEXT_BYTES_PER_STEP);
     return build(format, (int) length, content, meter);

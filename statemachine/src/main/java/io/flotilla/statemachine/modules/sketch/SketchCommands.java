@@ -26,7 +26,7 @@ public final class SketchCommands {
   public static final Reply.Error ITEM_EXISTS = new Reply.Error("ERR item exists");
 
   /** The error for a value that would exceed {@link Sketch#MAX_BYTES}. */
-  private static final Reply.Error TOO_LARGE =
+  public static final Reply.Error TOO_LARGE =
       new Reply.Error("ERR a filter or sketch may take at most 256 MiB");
 
   private static final Reply TRUE = new Reply.Bool(true);

@@ -147,6 +147,7 @@ final class ControlLibrary {
     boolean metered = call.budget().isMetered();
     call.chargeSteps(text.length() * (long) Compiler.STEPS_PER_SOURCE_BYTE);
     if (metered && Compiler.isTooLong(text.bytes())) {
+      call.host().metLimit(Compiler.TEXT_TOO_LONG);
       call.push((Object) null);
       call.push(LuaString.of(Compiler.TEXT_TOO_LONG));
       return;

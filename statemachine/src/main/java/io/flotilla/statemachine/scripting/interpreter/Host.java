@@ -23,6 +23,9 @@ public interface Host {
     return FeatureLevel.NEWEST;
   }
 
+  /** Called when a library function reports a limit that Redis lacks with this message. */
+  default void metLimit(String message) {}
+
   /** Receives a message of {@code redis.log}, which can be built only during this call. */
   default void log(int level, Supplier<byte[]> message) {}
 
