@@ -45,6 +45,7 @@ final class ThreadsTest {
           entry("PlainPort", "periodic tasks"),
           entry("SentinelPort", "periodic tasks"),
           entry("StartupLog", "one"),
+          entry("InitialMembersCheck", "one at a time"),
           entry("DirectoryRecovery", "the node does not serve"));
 
   /** Clients start nothing in these packages, whose platform threads need no entry. */
