@@ -9,6 +9,12 @@ import java.util.function.Predicate;
  * the simplest choice (the first option, no fault, no delay).
  */
 final class Shrinker {
+  /**
+   * Ranges overlap, so that this many cover each segment. A removal disturbs the rest of a run, and
+   * a short one keeps a rare failure hardly more often than a long one, which gains far more.
+   */
+  private static final int OVERLAP = 8;
+
   private final Predicate<int[][]> fails;
   private int triesLeft;
 
@@ -41,12 +47,16 @@ final class Shrinker {
   private int[][] shortened(int[][] tape) {
     int[][] best = tape;
     for (int size = Math.max(1, best.length / 2); size > 0 && triesLeft > 0; size /= 2) {
-      for (int from = best.length - size; from >= 0 && triesLeft > 0; from -= size) {
+      int from = best.length - size;
+      while (from >= 0 && triesLeft > 0) {
         int[][] candidate = new int[best.length - size][];
         System.arraycopy(best, 0, candidate, 0, from);
         System.arraycopy(best, from + size, candidate, from, best.length - from - size);
         if (stillFails(candidate)) {
           best = candidate;
+          from -= size;
+        } else {
+          from -= Math.max(1, size / OVERLAP);
         }
       }
     }
