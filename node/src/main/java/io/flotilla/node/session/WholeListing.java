@@ -20,6 +20,12 @@ import java.util.function.Consumer;
  * <p>Confined to the connection's loop.
  */
 final class WholeListing {
+  /**
+   * A healthy cluster may need one repetition with a pause and one with further shards. They run
+   * even if the request has spent its time on a failover, a long reply or CLIENT PAUSE.
+   */
+  private static final int MIN_REPETITIONS = 2;
+
   /** The purpose of a read of one shard. */
   private enum Role {
     /** The client's command. */
@@ -38,6 +44,7 @@ final class WholeListing {
   private final Kind kind;
   private final Consumer<Reply> done;
   private final Listings.Listing listing;
+  private int failedChecks;
 
   /** Prepares a listing of the local replicas if the kind says so, and otherwise of the leaders. */
   WholeListing(
@@ -128,6 +135,9 @@ final class WholeListing {
       repeat(ShardFanOut.MOVE_NANOS);
     } else if (listing.endAttempt()) {
       done.accept(ShardReplies.merge(merge, results, request.arguments()));
+    } else if (++failedChecks <= MIN_REPETITIONS && !session.isClosed()) {
+      dropReplies();
+      session.connection().loop().schedule(this::attempt, listing.backoffNanos());
     } else {
       repeat(listing.backoffNanos());
     }
@@ -142,7 +152,11 @@ final class WholeListing {
   }
 
   private void repeat(long delayNanos) {
-    session.flow().written(request); // The replies of this attempt are dropped.
+    dropReplies();
     ShardFanOut.repeat(session, request, delayNanos, this::attempt, done);
+  }
+
+  private void dropReplies() {
+    session.flow().written(request);
   }
 }

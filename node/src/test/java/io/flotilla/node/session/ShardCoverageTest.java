@@ -4,8 +4,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.ids.ShardId;
+import io.flotilla.statemachine.log.Dependencies;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import java.time.Duration;
@@ -157,6 +160,27 @@ class ShardCoverageTest {
       node.awaitReceived(client, command.split(" ", -1)[0].toLowerCase(Locale.ROOT));
       node.nanos.addAndGet(Duration.ofSeconds(6).toNanos());
       assertThat(client.reply()).startsWith("(error) TRYAGAIN ");
+    }
+  }
+
+  /** The first attempt cannot check an old dependency on a shard that the node does not list. */
+  @Test
+  void slowListingIsStillRepeated() {
+    try (TestNode node = TestNode.leading(2);
+        RespClient client = node.connect()) {
+      fill(client, 10);
+      MoveStep.Finish.Builder finish =
+          MoveStep.Finish.newBuilder()
+              .addAllAfter(Dependencies.on(new ShardId("f".repeat(40)), 1).toProto());
+      InMemoryShard shard = node.shards.getFirst();
+      shard.apply(new LogEntry.Move(0, MoveStep.newBuilder().setFinish(finish).build()));
+
+      shard.hold();
+      client.pipeline("DBSIZE");
+      node.awaitReceived(client, "dbsize");
+      node.nanos.addAndGet(Duration.ofSeconds(6).toNanos());
+      shard.releaseAll();
+      client.expectNext("10");
     }
   }
 
