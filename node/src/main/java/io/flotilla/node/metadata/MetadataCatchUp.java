@@ -6,8 +6,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 
 /**
- * Tells whether a node's view has every change that was committed before the node started. The
- * first call proposes a barrier, so a node that never asks adds no log entry.
+ * Tells whether a node's view has every change that was committed before the node started. It must
+ * find out before a client asks, because by then it may be cut off from the other nodes.
  *
  * <p>Thread-safe. Never blocks.
  */
@@ -20,7 +20,7 @@ public final class MetadataCatchUp {
   /**
    * Creates the check.
    *
-   * @param barrier proposes {@link MetadataGroup#BARRIER}; the next call repeats it after a failure
+   * @param barrier proposes {@link MetadataGroup#BARRIER}
    */
   public MetadataCatchUp(
       Supplier<ClusterView> views, Supplier<CompletionStage<ApplyResult>> barrier) {
@@ -28,7 +28,8 @@ public final class MetadataCatchUp {
     this.barrier = barrier;
   }
 
-  public boolean isDone() {
+  /** Proposes the barrier, unless it is in flight or committed. Called periodically. */
+  public void advance() {
     if (!proposed.get() && proposed.compareAndSet(false, true)) {
       var unused =
           barrier
@@ -41,6 +42,9 @@ public final class MetadataCatchUp {
                 }
               });
     }
+  }
+
+  public boolean isDone() {
     return views.get().version() >= requiredVersion;
   }
 }

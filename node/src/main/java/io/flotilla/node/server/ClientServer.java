@@ -108,6 +108,7 @@ final class ClientServer {
   private final NodeConfig config;
   private final NodeInfo nodeInfo;
   private final ClusterViews views;
+  private final MetadataCatchUp catchUp;
   private final AclEnforcer access;
   private final RequestLimits limits;
   private final SocketSettings sockets = new SocketSettings();
@@ -212,7 +213,7 @@ final class ClientServer {
             rpc.clock()::nowMillis,
             heap);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
-    MetadataCatchUp catchUp = new MetadataCatchUp(views, () -> barrier(node.member()));
+    catchUp = new MetadataCatchUp(views, () -> barrier(node.member()));
     sessionContext.checkMetadataWith(catchUp::isDone);
   }
 
@@ -386,6 +387,10 @@ final class ClientServer {
   /** Returns the client-side caches of this node's plain clients. */
   TrackingTable plainTracked() {
     return plainTracked;
+  }
+
+  MetadataCatchUp catchUp() {
+    return catchUp;
   }
 
   private static CompletableFuture<ApplyResult> barrier(@Nullable ClusterMember member) {

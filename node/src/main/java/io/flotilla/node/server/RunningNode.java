@@ -644,6 +644,10 @@ public final class RunningNode implements AutoCloseable {
         PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
     nonBlocking.every(
         PeriodicTasks.IDLE_PERIOD,
+        "catching up with the metadata",
+        clientServer.catchUp()::advance);
+    nonBlocking.every(
+        PeriodicTasks.IDLE_PERIOD,
         "resolving this node's name",
         new BlockingTask(transfers, advertisedName::isLookupDue, advertisedName::lookUp));
     FaultMonitor faults =
@@ -949,6 +953,10 @@ public final class RunningNode implements AutoCloseable {
 
   ClusterViews views() {
     return views;
+  }
+
+  boolean hasCurrentMetadata() {
+    return clientServer.catchUp().isDone();
   }
 
   MaxmemoryLimit dataLimit() {

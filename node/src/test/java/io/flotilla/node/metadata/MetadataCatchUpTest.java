@@ -23,16 +23,19 @@ final class MetadataCatchUpTest {
   @Test
   void isDoneWhenTheViewReachesACommittedBarrier() {
     views.publish(new ClusterView.Builder().version(5).build());
-    assertThat(catchUp.isDone()).isFalse();
+    catchUp.advance();
+    catchUp.advance();
     assertThat(catchUp.isDone()).isFalse();
     assertThat(barriers).hasSize(1);
 
     barriers.getLast().completeExceptionally(new TimeoutException());
+    catchUp.advance();
     assertThat(catchUp.isDone()).isFalse();
     barriers.getLast().complete(new ApplyResult.Already(9));
     assertThat(catchUp.isDone()).isFalse();
 
     views.publish(new ClusterView.Builder().version(9).build());
+    catchUp.advance();
     assertThat(catchUp.isDone()).isTrue();
     assertThat(barriers).hasSize(2);
   }

@@ -332,6 +332,21 @@ final class NetworkPartitionTest {
     }
   }
 
+  @Test
+  void isolatedFollowerServesItsFirstStaleRead() throws Exception {
+    nodes.withStableLeaders();
+    String leader = start();
+    String follower = others(leader).getFirst();
+    try (RespClient client = connect(leader)) {
+      client.expect("SET a 1", "OK").expect("WAIT 2 0", "2");
+    }
+    await("the follower knows the settings").until(nodes.node(follower)::hasCurrentMetadata);
+    firewall.isolate(follower);
+    try (RespClient replica = connect(follower)) {
+      replica.expect("READONLY", "OK").expect("GET a", "\"1\"");
+    }
+  }
+
   private String size(String node) {
     try (RespClient client = connect(node)) {
       return client.call("DBSIZE");
