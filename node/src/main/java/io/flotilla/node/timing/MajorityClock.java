@@ -9,6 +9,7 @@ import java.util.Set;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import java.util.stream.LongStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The cluster's time: the median of the nodes' wall clocks (decision 0053). Everything that decides
@@ -64,7 +65,23 @@ public final class MajorityClock {
   }
 
   /** A reading that was taken between these two times of the monotonic clock. */
-  private record Sample(Reading reading, long sentMillis, long receivedMillis) {}
+  private record Sample(Reading reading, long sentMillis, long receivedMillis) {
+    Range confirmedOffsets() {
+      return new Range(
+          reading.confirmedMillis - receivedMillis, reading.confirmedMillis - sentMillis);
+    }
+  }
+
+  /** The offsets from the first to the last, inclusive. */
+  private record Range(long first, long last) {
+    long clamp(long offset) {
+      return Math.clamp(offset, first, last);
+    }
+
+    boolean contains(long offset) {
+      return clamp(offset) == offset;
+    }
+  }
 
   private final LongSupplier nanoTime;
   private final LongSupplier wallMillis;
@@ -72,6 +89,9 @@ public final class MajorityClock {
   // Guarded by this.
   private final Map<NodeId, Sample> samples = new HashMap<>();
   private Set<NodeId> peers = Set.of();
+
+  /** What a peer's responses leave open, if this node took its time against its own clock. */
+  private @Nullable Range adopted;
 
   private volatile Agreement agreement = Agreement.ALONE;
   private volatile boolean followsWallClock = true;
@@ -107,9 +127,24 @@ public final class MajorityClock {
   /** Records the response that has just arrived to a ping of that {@code nanoTime}. */
   public synchronized void record(NodeId peer, long sentNanos, Reading reading) {
     if (peers.contains(peer)) {
-      samples.put(
-          peer, new Sample(reading, Math.floorDiv(sentNanos, NANOS_PER_MILLI), monotonicMillis()));
+      Sample sample =
+          new Sample(reading, Math.floorDiv(sentNanos, NANOS_PER_MILLI), monotonicMillis());
+      samples.put(peer, sample);
+      refineAdoptedTime(sample);
       update();
+    }
+  }
+
+  /** Removes the error of a slow first response, which a tied median would never correct. */
+  private synchronized void refineAdoptedTime(Sample sample) {
+    Range open = adopted;
+    if (open != null
+        && open.contains(offsetMillis)
+        && sample.reading.confirmedMillis != Reading.NONE) {
+      Range shown = sample.confirmedOffsets();
+      Range narrower = new Range(open.clamp(shown.first), open.clamp(shown.last));
+      adopted = narrower;
+      offsetMillis = narrower.clamp(offsetMillis);
     }
   }
 
@@ -143,8 +178,9 @@ public final class MajorityClock {
               .findAny()
               .orElse(null);
       if (witness != null) {
-        long millis = witness.reading.confirmedMillis;
-        offset = Math.clamp(own, millis - witness.receivedMillis, millis - witness.sentMillis);
+        Range shown = witness.confirmedOffsets();
+        offset = shown.clamp(own);
+        adopted = shown.contains(own) ? null : shown;
       } else {
         offset = Math.min(own, upper[first]); // In doubt, keys expire late.
         if (lower[last] - upper[first] > SKEW_ALARM_MILLIS) {

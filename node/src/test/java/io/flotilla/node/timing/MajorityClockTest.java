@@ -155,6 +155,23 @@ final class MajorityClockTest {
     assertThat(n[0].errorMillis()).isZero();
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {HOUR, -HOUR})
+  void slowFirstResponseLeavesNoErrorWhileTheThirdNodeIsDown(long error) {
+    Host[] n = start(0, 0, 0);
+    pingAll();
+    n[2].aheadMillis = error;
+    n[2].restart();
+    n[2].ping(n[1], 1_000, 1_000);
+    n[2].ping(n[1]);
+    assertThat(n[2].errorMillis()).isZero();
+
+    n[1].aheadMillis = error;
+    pingAll();
+    n[2].ping(n[0]);
+    assertThat(n[2].errorMillis()).as("a majority still moves it").isEqualTo(error);
+  }
+
   @Test
   void singleNodeFollowsItsClockAndKeepsItsTimeWhenAnotherJoins() {
     Host only = start(0)[0];
