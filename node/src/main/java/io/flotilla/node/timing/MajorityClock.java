@@ -44,9 +44,9 @@ public final class MajorityClock {
   private enum Agreement {
     /** No other node has responded. */
     ALONE,
-    /** The known clocks are far apart, and too few to tell which of them are right. */
+    /** The known clocks are too few to tell which of them are right. */
     DISPUTED,
-    /** The known clocks agree, but are no majority of all nodes. */
+    /** The known clocks agree, and are half of all, or a node of an older version has responded. */
     PROVISIONAL,
     /** A majority has agreed, here or at another node. This is final. */
     CONFIRMED
@@ -183,7 +183,9 @@ public final class MajorityClock {
         adopted = shown.contains(own) ? null : shown;
       } else {
         offset = Math.min(own, upper[first]); // In doubt, keys expire late.
-        if (lower[last] - upper[first] > SKEW_ALARM_MILLIS) {
+        // Fewer than half of the clocks can all have the same fault, such as a wrong time zone.
+        boolean tooFew = 2 * lower.length <= peers.size() && known.size() == samples.size();
+        if (tooFew || lower[last] - upper[first] > SKEW_ALARM_MILLIS) {
           next = Agreement.DISPUTED;
         } else if (!hasMajority) {
           next = Agreement.PROVISIONAL;
@@ -201,7 +203,7 @@ public final class MajorityClock {
 
   /**
    * Whether {@link #nowMillis} may decide about a group's data. An elected leader has heard from a
-   * quorum of the voters, so it waits only if their clocks disagree.
+   * quorum of the voters, so it waits only if their clocks disagree or are a minority of all.
    */
   public boolean isKnown(BooleanSupplier isOnlyVoter) {
     if (agreement == Agreement.DISPUTED) {
@@ -228,7 +230,7 @@ public final class MajorityClock {
     return Math.abs(wall - estimate) <= TOLERANCE_MILLIS ? wall : estimate;
   }
 
-  /** Whether the known clocks are far apart, and too few to tell which of them are right. */
+  /** Whether the known clocks are too few to tell which of them are right. */
   public boolean isDisputed() {
     return agreement == Agreement.DISPUTED;
   }

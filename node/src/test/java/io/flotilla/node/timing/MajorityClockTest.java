@@ -124,6 +124,24 @@ final class MajorityClockTest {
     }
   }
 
+  @ParameterizedTest
+  @ValueSource(longs = {HOUR, -HOUR})
+  void minorityWithOneFaultWaitsAtAColdStart(long error) {
+    Host[] n = start(error, error, 0, 0, 0);
+    n[0].ping(n[1]);
+    n[1].ping(n[0]);
+    assertThat(n[0].knowsTime()).isFalse();
+    pingAll();
+    assertThat(hosts).allMatch(each -> each.knowsTime() && each.errorMillis() == 0);
+  }
+
+  @Test
+  void halfOfTheNodesKnowTheTimeIfTheyAgree() {
+    Host[] n = start(0, 0, 0, 0);
+    n[0].ping(n[1]);
+    assertThat(n[0].knowsTime()).isTrue();
+  }
+
   @Test
   void majorityCorrectsTheTime() {
     Host[] n = start(HOUR, HOUR, HOUR);
@@ -204,7 +222,6 @@ final class MajorityClockTest {
     assertThat(n[0].errorMillis()).isZero();
   }
 
-  /** A node that starts hears from a majority before it leads, as an election ensures. */
   @Property(tries = 300)
   void minorityNeverMovesTheTime(@ForAll @IntRange(min = 3, max = 7) int size, @ForAll long seed) {
     Random random = new Random(seed);
@@ -223,7 +240,7 @@ final class MajorityClockTest {
         host.restart();
       }
       if (host.clock.read().confirmedMillis() == Reading.NONE) {
-        pings = size / 2;
+        pings = 1 + random.nextInt(size / 2);
       }
       for (int i = 0; i < pings; i++) {
         Host other = hosts.get((hosts.indexOf(host) + 1 + (offset + i) % (size - 1)) % size);
