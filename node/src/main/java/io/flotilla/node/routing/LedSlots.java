@@ -26,11 +26,15 @@ public final class LedSlots {
   private SlotSet current = SlotSet.NONE;
   private SlotSet all = SlotSet.NONE;
 
-  /** Records the slots that the node leads from now on. */
-  synchronized void update(SlotSet led, long nowNanos) {
-    addLost(current.minus(led), nowNanos);
+  /**
+   * Records the slots that the node leads from now on.
+   *
+   * @param empty slots in which no key has existed, so that a scan cannot miss one
+   */
+  synchronized void update(SlotSet led, SlotSet empty, long nowNanos) {
+    addLost(current.minus(led).minus(empty), nowNanos);
     current = led;
-    all = all.union(led);
+    all = losses.stream().map(Loss::slots).reduce(current, SlotSet::union);
   }
 
   /** Records slots that the node has led until about now, possibly in an earlier process. */

@@ -9,6 +9,8 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.ids.NodeId;
 import java.util.LinkedHashSet;
 import java.util.Set;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,14 +24,20 @@ public final class Router {
   private final ClusterViews views;
   private final LeaderHints hints;
   private final NodeId self;
+  private final Predicate<GroupId> isUnused;
   private final LedSlots ledSlots = new LedSlots();
   private final Object lock = new Object();
   private Set<Runnable> waiting = new LinkedHashSet<>();
   private volatile RouteTable table = RouteTable.EMPTY;
   private volatile ClusterView.@Nullable Endpoint servingPeer;
 
-  /** Creates this node's router, which subscribes to changes immediately. */
-  public Router(ClusterViews views, LeaderHints hints, NodeId self) {
+  /**
+   * Creates this node's router, which subscribes to changes immediately.
+   *
+   * @param isUnused whether this node knows that a shard has had no keys, as in a new cluster
+   */
+  public Router(ClusterViews views, LeaderHints hints, NodeId self, Predicate<GroupId> isUnused) {
+    this.isUnused = isUnused;
     this.views = views;
     this.hints = hints;
     this.self = self;
@@ -87,7 +95,8 @@ public final class Router {
     synchronized (lock) { // otherwise an older table could replace a newer one
       RouteTable next = RouteTable.of(views.get(), hints::leader, self);
       ledSlots.update(
-          next.led().stream().map(ClusterView.Shard::slotSet).reduce(SlotSet.NONE, SlotSet::union),
+          slotsOf(next.led().stream()),
+          slotsOf(table.led().stream().filter(shard -> isUnused.test(shard.group()))),
           System.nanoTime());
       table = next;
       woken = waiting;
@@ -121,5 +130,9 @@ public final class Router {
   @SuppressWarnings("ReferenceEquality") // identity is intended
   private boolean isCurrent(RouteTable seen) {
     return table == seen;
+  }
+
+  private static SlotSet slotsOf(Stream<ClusterView.Shard> shards) {
+    return shards.map(ClusterView.Shard::slotSet).reduce(SlotSet.NONE, SlotSet::union);
   }
 }

@@ -196,7 +196,7 @@ final class ClientServer {
             slotLoad,
             NodeCommands.registry(
                 table, nodeInfo, parameters, queries, shared, rpc.leaders(), features(rpc)),
-            new Router(views, hints, nodeInfo.self()),
+            new Router(views, hints, nodeInfo.self(), node::isUnused),
             hints,
             node::replicaOf,
             admission,

@@ -69,6 +69,12 @@ final class NodeRuntimeState {
     return joined == null ? null : joined.shards().shard(shard);
   }
 
+  /** See {@link ShardReplica#isUnused}; false without a replica. */
+  boolean isUnused(GroupId shard) {
+    ShardReplica replica = replicaOf(shard);
+    return replica != null && replica.isUnused();
+  }
+
   @Nullable ShardSize sizeOf(GroupId shard) {
     ShardReplica replica = replicaOf(shard);
     return replica == null ? null : replica.size();

@@ -131,6 +131,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
   private long agedNanos; // home loop only
   private volatile boolean keepsReplies;
   private volatile boolean hasLocks;
+  private volatile boolean hasHeldKeys;
   private volatile boolean hasOpenTransactions;
   private volatile ServedSlots slots = ServedSlots.NONE;
   private volatile ArchiveState archiveState = ArchiveState.getDefaultInstance();
@@ -364,8 +365,20 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
                     .thenCompose(applied -> onLoop(now -> now.senderId(sender, incarnation))));
   }
 
+  private void publishKeys() {
+    if (!hasHeldKeys && machine.keys() > 0) {
+      hasHeldKeys = true;
+    }
+  }
+
+  /** Whether it has caught up, and has had no key since it was opened. Thread-safe. */
+  public boolean isUnused() {
+    return !hasHeldKeys && hasCaughtUp();
+  }
+
   /** Publishes the state machine's served slots and feature level to other threads. */
   private void publish() {
+    publishKeys();
     features = new ShardFeatures(machine.featureLevel());
     archiveState = machine.archiveState();
     recording.update(machine);
@@ -836,6 +849,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     machine.countLoggedReads(false);
     batch.index = index;
     publishLocks();
+    publishKeys();
     chunkSender.onApplied(machine);
     evictor.checkMemory(); // before the replies and the next batch are sent
     evictor.checkLocks(batch.budget);
@@ -857,6 +871,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
       default -> machine.apply(term, index, entry);
     }
     publishLocks();
+    publishKeys();
     chunkSender.onApplied(machine);
     evictor.checkMemory();
     evictor.checkLocks(budget);

@@ -19,9 +19,9 @@ final class LedSlotsTest {
 
   @Test
   void eachLostSlotIsRememberedForTheRetention() {
-    led.update(slots(1, 2, 3), 0);
-    led.update(slots(1, 2), 0);
-    led.update(slots(1), 10 * MINUTE);
+    led.update(slots(1, 2, 3), SlotSet.NONE, 0);
+    led.update(slots(1, 2), SlotSet.NONE, 0);
+    led.update(slots(1), SlotSet.NONE, 10 * MINUTE);
     assertThat(led.recent(RETENTION)).isEqualTo(slots(1, 2, 3));
     assertThat(led.recent(RETENTION + 10 * MINUTE)).isEqualTo(slots(1, 2));
     assertThat(led.recent(RETENTION + 12 * MINUTE)).isEqualTo(slots(1));
@@ -29,11 +29,18 @@ final class LedSlotsTest {
 
   @Test
   void nodeThatLeadsNothingForgetsNothing() {
-    led.update(slots(1, 2), 0);
-    led.update(slots(1), 0);
-    led.update(SlotSet.NONE, MINUTE);
+    led.update(slots(1, 2), SlotSet.NONE, 0);
+    led.update(slots(1), SlotSet.NONE, 0);
+    led.update(SlotSet.NONE, SlotSet.NONE, MINUTE);
     assertThat(led.recent(9 * RETENTION)).isEqualTo(slots(1, 2));
-    led.update(slots(3), 9 * RETENTION);
+    led.update(slots(3), SlotSet.NONE, 9 * RETENTION);
     assertThat(led.recent(9 * RETENTION)).isEqualTo(slots(3));
+  }
+
+  @Test
+  void slotsThatWereLostWithoutKeysAreForgotten() {
+    led.update(slots(1, 2, 3), SlotSet.NONE, 0);
+    led.update(slots(1), slots(1, 2), 0);
+    assertThat(led.recent(0)).isEqualTo(slots(1, 3));
   }
 }

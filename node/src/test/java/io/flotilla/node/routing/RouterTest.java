@@ -31,7 +31,7 @@ class RouterTest {
 
   private final ClusterViews views = new ClusterViews();
   private final LeaderHints hints = new LeaderHints();
-  private final Router router = new Router(views, hints, SELF);
+  private final Router router = new Router(views, hints, SELF, shard -> false);
 
   /**
    * Slots 0 to 99 belong to a shard with a local replica, 100 to 199 to one without; the rest are

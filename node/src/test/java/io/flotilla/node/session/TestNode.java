@@ -290,7 +290,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
       hints.offer(shard.group(), new LeaderHint(1, i < led ? A : B));
     }
     publish(count);
-    router = new Router(views, hints, A);
+    router = new Router(views, hints, A, shard -> false);
     ConfigParameters parameters =
         new ConfigParameters("127.0.0.1", 7000, "/data", RequestLimits.DEFAULT_MAX_BULK_BYTES);
     parameters.subscribe("tracking-table-max-keys", tracked::maxKeys);
