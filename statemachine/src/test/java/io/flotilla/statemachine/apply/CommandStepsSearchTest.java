@@ -20,6 +20,7 @@ import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
@@ -72,7 +73,7 @@ final class CommandStepsSearchTest {
   void aCommandThatRunsOutOfStepsHasNoEffect() {
     Random random = new Random(TestSeed.get());
     int stops = 0;
-    for (List<byte[][]> commands : SampleCommands.of(TABLE, random)) {
+    for (List<byte[][]> commands : SampleCommands.of(TABLE, random, TestScale::of)) {
       Shard shard = new Shard();
       Shard reference = new Shard();
       long version = 0;

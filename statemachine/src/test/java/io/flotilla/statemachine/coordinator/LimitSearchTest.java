@@ -22,6 +22,7 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import io.flotilla.statemachine.snapshot.Digest;
 import io.flotilla.statemachine.transcripts.Notation;
+import io.flotilla.testing.TestScale;
 import io.flotilla.testing.TestSeed;
 import java.util.ArrayList;
 import java.util.List;
@@ -206,7 +207,7 @@ final class LimitSearchTest {
 
   /** The limits divide the sequences among them, in a way that depends on the seed. */
   private List<List<byte[][]>> sequences(Limit limit) {
-    List<List<byte[][]>> all = SampleCommands.of(TABLE, random);
+    List<List<byte[][]>> all = SampleCommands.of(TABLE, random, TestScale::of);
     return IntStream.range(0, all.size())
         .filter(i -> Limit.values()[i % Limit.values().length] == limit)
         .mapToObj(all::get)

@@ -4,11 +4,11 @@ import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.transcripts.Transcript;
 import io.flotilla.statemachine.transcripts.TranscriptFiles;
-import io.flotilla.testing.TestScale;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Random;
+import java.util.function.IntUnaryOperator;
 import java.util.stream.Stream;
 
 /** Sequences of valid shard commands from the transcripts and the fuzzer. */
@@ -18,8 +18,8 @@ public final class SampleCommands {
 
   private SampleCommands() {}
 
-  /** Each sequence starts on an empty keyspace. The scale of the tests selects how many. */
-  public static List<List<byte[][]>> of(CommandTable table, Random random) {
+  /** Each sequence starts on an empty keyspace. The scale selects how many of them run. */
+  public static List<List<byte[][]>> of(CommandTable table, Random random, IntUnaryOperator scale) {
     List<List<byte[][]>> transcripts = new ArrayList<>();
     TranscriptFiles.containing("")
         .forEach(file -> transcripts.add(Transcript.read(file).commandLines()));
@@ -29,8 +29,8 @@ public final class SampleCommands {
                 () -> Stream.generate(GeneratedCommands.of(table, random)).limit(FUZZED_COMMANDS))
             .map(Stream::toList);
     return Stream.concat(
-            transcripts.stream().limit(TestScale.of(transcripts.size())),
-            fuzzed.limit(TestScale.of(FUZZED_SEQUENCES)))
+            transcripts.stream().limit(scale.applyAsInt(transcripts.size())),
+            fuzzed.limit(scale.applyAsInt(FUZZED_SEQUENCES)))
         .map(commands -> commands.stream().filter(argv -> isValid(table, argv)).toList())
         .toList();
   }
