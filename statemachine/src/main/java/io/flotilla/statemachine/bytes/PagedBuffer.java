@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A long byte string that changes in place, and copies a page before it first writes to a shared
- * one. Growing it moves no content.
+ * one. Growing it moves at most the last page.
  *
  * <pre>
  *   frozen   [ 0 | 1  | 2 ]          held by a reply, a snapshot or another key
@@ -26,7 +26,7 @@ public final class PagedBuffer {
   /** The content, if it has not changed since it was frozen. It then shares the table too. */
   private @Nullable PagedBytes frozen;
 
-  /** The pages that were allocated since the last freeze, at full size; null while it is frozen. */
+  /** The pages that were allocated since the last freeze; null while it is frozen. */
   private @Nullable BitSet owned;
 
   /** An array, so that {@link #trackCopiedBytes} does not retain the pages. */
@@ -90,13 +90,6 @@ public final class PagedBuffer {
     if (newLength == length) {
       return;
     }
-    int keptLength = Math.min(length, newLength);
-    if (keptLength % PAGE_BYTES != 0) {
-      byte[] last = writable(keptLength / PAGE_BYTES);
-      if (newLength < length) {
-        Arrays.fill(last, newLength % PAGE_BYTES, PAGE_BYTES, (byte) 0);
-      }
-    }
     BitSet own = thaw();
     int count = PagedBytes.pageCount(length);
     int newCount = PagedBytes.pageCount(newLength);
@@ -105,20 +98,31 @@ public final class PagedBuffer {
     } else if (newCount < count) {
       pages = Arrays.copyOf(pages, newCount);
     }
-    for (int page = count; page < newCount; page++) {
-      pages[page] = new byte[PAGE_BYTES];
-      own.set(page);
+    int capacity = PagedBytes.capacityFor(newLength);
+    for (int page = Math.min(length, newLength) / PAGE_BYTES; page < newCount; page++) {
+      int usedBytes = Math.min(PAGE_BYTES, newLength - page * PAGE_BYTES);
+      int pageBytes = Math.min(PAGE_BYTES, capacity - page * PAGE_BYTES);
+      if (page >= count) {
+        pages[page] = new byte[pageBytes];
+        own.set(page);
+      } else if (newLength < length) {
+        Arrays.fill(reallocate(page, pageBytes), usedBytes, pageBytes, (byte) 0);
+      } else if (pages[page].length < usedBytes) {
+        reallocate(page, pageBytes);
+      }
     }
     length = newLength;
   }
 
   private byte[] writable(int page) {
+    return thaw().get(page) ? pages[page] : reallocate(page, pages[page].length);
+  }
+
+  private byte[] reallocate(int page, int pageBytes) {
     BitSet own = thaw();
-    if (!own.get(page)) {
-      copiedBytes[0] += pages[page].length;
-      pages[page] = Arrays.copyOf(pages[page], PAGE_BYTES);
-      own.set(page);
-    }
+    copiedBytes[0] += own.get(page) ? 0 : pages[page].length;
+    pages[page] = Arrays.copyOf(pages[page], pageBytes);
+    own.set(page);
     return pages[page];
   }
 

@@ -21,6 +21,9 @@ public final class PagedBytes {
   /** Small enough to be copied in about a microsecond before a write. */
   public static final int PAGE_BYTES = 16 << 10;
 
+  /** No budget charges spare capacity, and one script can append to every string. */
+  private static final int SPARE_FRACTION = 16;
+
   /** Receives consecutive runs of bytes, which it must not modify. */
   @FunctionalInterface
   public interface RunVisitor {
@@ -65,6 +68,12 @@ public final class PagedBytes {
   /** Copies the start of an array. */
   public static PagedBytes copyOf(byte[] array, int length) {
     return build(length, (offset, count) -> Arrays.copyOfRange(array, offset, offset + count));
+  }
+
+  /** The space for a string that has grown to this length: at most a sixteenth more. */
+  public static int capacityFor(int length) {
+    int step = Math.max(Long.BYTES, Integer.highestOneBit(length) / SPARE_FRACTION);
+    return Math.ceilDiv(length, step) * step;
   }
 
   static int pageCount(int length) {

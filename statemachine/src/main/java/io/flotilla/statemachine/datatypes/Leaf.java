@@ -14,15 +14,16 @@ import org.jspecify.annotations.Nullable;
  * <p>All collections are built from leaves: a small value is one leaf, and a large one is a {@link
  * LeafSequence}. The owner defines the record format; a leaf only opens and closes gaps by moving
  * the shorter side. The array grows by a sixteenth of the used size, which amortizes growth and
- * wastes less than a size-class allocator, and it shrinks when half empty. Free space is left on
- * the side that grows, so pushes at a list's head find it there. A queue, which grows at one end
- * and shrinks at the other, occasionally slides back within its array.
+ * wastes less than a size-class allocator, and it shrinks once the free space exceeds an eighth,
+ * because no budget charges free space. Free space is left on the side that grows, so pushes at a
+ * list's head find it there. A queue, which grows at one end and shrinks at the other, occasionally
+ * slides back within its array.
  *
  * <p>Invariant: 0 ≤ start ≤ end ≤ array.length; {@code count} records fill start to end exactly.
  */
 final class Leaf {
-  /** Smaller arrays are never shrunk: the reallocation would cost more than it saves. */
-  private static final int MIN_SHRINK_BYTES = 64;
+  /** Free space that is never released: the reallocation would cost more than it saves. */
+  static final int TOLERATED_BYTES = 32;
 
   /** Overhead of a leaf and its enclosing value, excluding the array. */
   static final long OVERHEAD_BYTES = 56;
@@ -108,7 +109,7 @@ final class Leaf {
       System.arraycopy(array, at + removed, array, at + inserted, after);
       end += growth;
     }
-    if (array.length > MIN_SHRINK_BYTES && length() < array.length / 2) {
+    if (array.length - length() > length() / 8 + TOLERATED_BYTES) {
       gap -= start;
       resize(length() + length() / 16, 0);
       gap += start;

@@ -43,8 +43,8 @@ public final class StringValue implements Value {
   public static final int LEVEL_3_MAX_LENGTH = 128 * 1024 * 1024;
 
   /**
-   * Below this length the capacity of a growing string doubles; from here on it grows by an eighth.
-   * Pages need no spare capacity, but budgets are replicated and still charge it.
+   * Budgets charge a copy of a growing string whenever it doubles, and from this length on for each
+   * eighth. This is replicated behavior, unlike the real capacity.
    */
   private static final long DOUBLING_LENGTH = 128 * 1024;
 
@@ -284,7 +284,7 @@ public final class StringValue implements Value {
     if (paged != null) {
       paged.resize(newLength);
     } else if (newLength > array.length) {
-      reallocate((int) capacityFor(newLength));
+      reallocate(PagedBytes.capacityFor(newLength));
     } else if (shared || !changedInPlace) { // a bare array may be in a reply too
       reallocate(array.length);
     }
@@ -297,16 +297,14 @@ public final class StringValue implements Value {
 
   /**
    * Whether a write that results in this length is charged for a copy of the string. The result
-   * depends only on the lengths, so that replicas agree. After a restore or a read of the whole
-   * string, there may be one more copy than this method predicts, for which the node keeps heap
-   * free.
+   * depends only on the lengths, so that replicas agree. A write may also copy an array of up to 64
+   * KiB, or the pages that a reply or a snapshot shares, for which the node keeps heap free.
    */
   public boolean reallocatesWhenGrownTo(long newLength) {
-    return !changedInPlace || newLength > capacityFor(length);
+    return !changedInPlace || newLength > chargedCapacity(length);
   }
 
-  /** The size of the array for a string that has grown to this length. */
-  private static long capacityFor(long length) {
+  private static long chargedCapacity(long length) {
     long power = Math.max(1, Long.highestOneBit(length));
     long unit = power < DOUBLING_LENGTH ? power : power / 8;
     return Math.ceilDiv(length, unit) * unit;
@@ -428,7 +426,7 @@ public final class StringValue implements Value {
   private void truncate(int newLength) {
     if (paged != null && newLength > PagedBytes.MAX_FLAT_BYTES) {
       paged.resize(newLength);
-    } else if (paged != null || shared || array.length > capacityFor(newLength)) {
+    } else if (paged != null || shared || array.length > PagedBytes.capacityFor(newLength)) {
       array = range(0, newLength);
       paged = null;
       shared = false;

@@ -31,7 +31,7 @@ final class SubstringCommands {
         write("APPEND key value", SubstringCommands::append)
             .summary("Adds bytes to the end of a string; a missing key counts as empty.")
             .since("2.0.0")
-            .complexity("O(1) amortized: the string's capacity doubles as it grows")
+            .complexity("O(1) amortized: a growing string keeps spare capacity")
             .flags(DENYOOM, FAST)
             .keyFlags(RW, INSERT),
         write("SETRANGE key offset value", SubstringCommands::setrange)
