@@ -1,6 +1,7 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.shard.hooks.EntryBudgets;
@@ -28,15 +29,16 @@ import org.jspecify.annotations.Nullable;
  *    80 %  the threshold: writes are rejected before they reach the log
  * </pre>
  *
- * <p>These levels apply to the counted data plus a reserve for the node and its logs. Counting
- * misses some memory: G1 rounds large arrays up to whole regions, and clients and scripts are not
- * counted. The budget is therefore also capped by the node's measured ceiling.
+ * <p>These levels apply to the data's {@linkplain ShardSize#heapBytes bound} plus a reserve for the
+ * node and its logs. Clients and scripts are not included, so the budget is also capped by the
+ * node's measured ceiling.
  *
  * <p>Data must also leave space below 95 % for {@link ShardSize#copyBytes}, for imports, and for
  * the transactions that other leaders may have evaluated.
  *
- * <p>A shard has the same size on all replicas. The leader therefore uses its own, current counts
- * for the shards that it holds, and another node's report only for the rest. Thread-safe.
+ * <p>A shard has the same size on all replicas, apart from its padding and a little spare capacity.
+ * The leader therefore uses its own, current counts for the shards that it holds, and another
+ * node's report only for the rest. Thread-safe.
  */
 final class HeapBudgets implements EntryBudgets {
   /**
@@ -174,7 +176,7 @@ final class HeapBudgets implements EntryBudgets {
    */
   private long countedReadBytes() {
     int shards = Math.max(1, limit.shardsOn(self).size());
-    long used = limit.usedBytes();
+    long used = limit.heapBytes();
     long free =
         limit.admissibleBytes(reports.of(self).ceilingBytes(), shards)
             - used
@@ -199,7 +201,7 @@ final class HeapBudgets implements EntryBudgets {
 
   /** The possible overhead of the data that was added since this node's last report. */
   private long unmeasuredBytes() {
-    return maxOverheadBytes(limit.usedBytes() - reports.of(self).countedBytes());
+    return maxOverheadBytes(limit.heapBytes() - reports.of(self).countedBytes());
   }
 
   private Headroom headroomOf(NodeId node, long unmeasuredBytes) {
@@ -215,13 +217,16 @@ final class HeapBudgets implements EntryBudgets {
     long locked = 0;
     long reserved = node.equals(self) ? pool.reservedBytes(MemoryUse.IMPORTS) : 0;
     long uncounted = report.uncountedBytes();
+    long regionBytes = regionBytesOf(report);
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
       uncommitted += size == null ? 0 : size.reservedBytes();
       locked += size == null ? 0 : Math.max(0, lockedBytes(size) - size.reservedBytes());
       long reported = report.shardBytes().getOrDefault(shard, 0L);
       long bytes =
-          size != null && (size.isCurrent() || node.equals(self)) ? size.bytes() : reported;
+          size != null && (size.isCurrent() || node.equals(self))
+              ? size.heapBytes(regionBytes)
+              : reported;
       bytes = Math.max(bytes, size == null ? 0 : size.unloadedBytes());
       used += bytes;
       reserved += size == null ? 0 : size.copyBytes();
@@ -247,6 +252,13 @@ final class HeapBudgets implements EntryBudgets {
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
         Math.max(minReply, forReplies / REPLY_DIVISOR),
         spare - uncommitted);
+  }
+
+  /** A node with the same heap is assumed to have the same JVM flags too. */
+  private long regionBytesOf(MemoryReport report) {
+    return report.heapBytes() == reports.of(self).heapBytes()
+        ? HeapSize.REGION_BYTES
+        : HeapSize.defaultRegionBytes(report.heapBytes());
   }
 
   /** Omits the growth that a full heap still allows, or any lock would then stop all writes. */

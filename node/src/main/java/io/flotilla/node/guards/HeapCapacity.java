@@ -17,6 +17,9 @@ public record HeapCapacity(long thresholdBytes, long logBytes) {
    */
   private static final int CACHE_PERCENT = 65;
 
+  /** The same for the heap that those keys take, so that a cache evicts before it is refused. */
+  private static final int MAX_CACHE_HEAP_PERCENT = 85;
+
   /** Live heap of a node without replicas, plus in-flight requests. */
   private static final long NODE_BYTES = 32 << 20;
 
@@ -29,6 +32,12 @@ public record HeapCapacity(long thresholdBytes, long logBytes) {
   /** The data at which a cache evicts, however high maxmemory is. */
   public long cacheBytes(int shards) {
     return bytesForKeys(logBytes * shards) / 100 * CACHE_PERCENT;
+  }
+
+  /** The same for keys of whose heap maxmemory counts only this fraction, as with padding. */
+  long cacheBytes(int shards, double countedFraction) {
+    long heapBytes = bytesForKeys(logBytes * shards) / 100 * MAX_CACHE_HEAP_PERCENT;
+    return Math.min(cacheBytes(shards), (long) (heapBytes * countedFraction));
   }
 
   /**

@@ -123,7 +123,14 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   }
 
   private long maxCacheBytes(Layout layout, NodeId node) {
-    return capacityOf(node).cacheBytes(layout.on(node).size());
+    int shards = layout.on(node).size();
+    HeapCapacity capacity = capacityOf(node);
+    long usedBytes = usedBytes();
+    long heapBytes = heapBytes();
+    // An almost empty replica says little about the keys to come.
+    return heapBytes <= capacity.cacheBytes(shards)
+        ? capacity.cacheBytes(shards)
+        : capacity.cacheBytes(shards, (double) usedBytes / heapBytes);
   }
 
   /** Returns the capacity of this node's heap. */
@@ -161,15 +168,24 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   /** Returns the heap left after keys and logs. */
   long freeHeapBytes() {
     long thresholdBytes = heapThresholdBytes.applyAsLong(self);
-    return Math.max(0, admissibleBytes(thresholdBytes, shardsOn(self).size()) - usedBytes());
+    return Math.max(0, admissibleBytes(thresholdBytes, shardsOn(self).size()) - heapBytes());
   }
 
-  /** Returns the total size of the keys in all local replicas. */
+  /** Returns the total size of the keys in all local replicas, as maxmemory counts it. */
   public long usedBytes() {
+    return total(ShardSize::bytes);
+  }
+
+  /** Returns the most heap that those keys take. */
+  long heapBytes() {
+    return total(ShardSize::heapBytes);
+  }
+
+  private long total(ToLongFunction<ShardSize> measure) {
     long used = 0;
     for (GroupId shard : layout().on(self)) {
       ShardSize size = sizes.apply(shard);
-      used += size == null ? 0 : size.bytes();
+      used += size == null ? 0 : measure.applyAsLong(size);
     }
     return used;
   }

@@ -251,7 +251,7 @@ public final class NodeMemory implements HeapGauge {
 
   /** Includes replicas that the view does not list yet, as on a starting node. */
   private long dataBytes() {
-    return Math.max(limit.usedBytes(), heap.pool().dataBytes());
+    return Math.max(limit.heapBytes(), heap.pool().dataBytes());
   }
 
   private void resizePool(int shards, long logGrowthBytes) {
@@ -301,7 +301,7 @@ public final class NodeMemory implements HeapGauge {
       if (size == null || size.isLoading()) {
         loaded.remove(shard);
       } else if (loaded.add(shard)) {
-        uncounted.deduct(size.bytes(), uncountedBeforeLoadBytes);
+        uncounted.deduct(size.heapBytes(), uncountedBeforeLoadBytes);
       }
     }
     // A starting node loads its snapshots before it knows its shards.
@@ -316,7 +316,7 @@ public final class NodeMemory implements HeapGauge {
     long counted = 0;
     for (GroupId shard : limit.shardsOn(self)) {
       ShardSize size = sizes.apply(shard);
-      long bytes = size == null ? 0 : size.bytes();
+      long bytes = size == null ? 0 : size.heapBytes();
       shardBytes.put(shard, bytes);
       counted += bytes;
     }
@@ -368,7 +368,7 @@ public final class NodeMemory implements HeapGauge {
           "rejecting writes with OOM because the heap is full: heapMiB={} dataMiB={}"
               + " usedAfterGcMiB={}. Raise -Xmx; see docs/troubleshooting.md#writes-fail-with-oom",
           heap.maxBytes() >> 20,
-          limit.usedBytes() >> 20,
+          limit.heapBytes() >> 20,
           usedAfterGcBytes >> 20);
     } else {
       log.warn(
@@ -411,7 +411,7 @@ public final class NodeMemory implements HeapGauge {
    */
   public long rejectThresholdBytes() {
     return Math.min(
-        guard.thresholdBytes(), Math.max(usedAfterGcBytes, limit.usedBytes()) + limit.freeBytes());
+        guard.thresholdBytes(), Math.max(usedAfterGcBytes, limit.heapBytes()) + limit.freeBytes());
   }
 
   public MaxmemoryLimit dataLimit() {

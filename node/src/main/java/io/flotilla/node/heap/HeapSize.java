@@ -2,6 +2,7 @@ package io.flotilla.node.heap;
 
 import com.sun.management.HotSpotDiagnosticMXBean;
 import io.flotilla.statemachine.bytes.LongArrays;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.lang.management.ManagementFactory;
 
 /** The heap that arrays occupy, which under G1 can be twice their length. */
@@ -11,11 +12,13 @@ public final class HeapSize {
 
   private static final int HEADER_BYTES = 16;
 
-  /** Arrays below this fraction of a region waste too little of it to count. */
-  private static final int NEGLIGIBLE_FRACTION = 16;
+  /** G1 chooses the smallest regions of which the heap has at most this many. */
+  private static final int DEFAULT_REGION_COUNT = 2048;
 
-  /** 0 if the JVM uses another collector. */
-  private static final long REGION_BYTES =
+  private static final long MAX_DEFAULT_REGION_BYTES = 32 << 20;
+
+  /** The size of this JVM's regions; 0 if it uses another collector. */
+  public static final long REGION_BYTES =
       Long.parseLong(
           ManagementFactory.getPlatformMXBean(HotSpotDiagnosticMXBean.class)
               .getVMOption("G1HeapRegionSize")
@@ -33,14 +36,17 @@ public final class HeapSize {
     return ofArray(length) - length - HEADER_BYTES;
   }
 
-  /** No object crosses a region's end, and one above half a region shares none of its regions. */
   static long ofArray(long length, long regionBytes) {
-    long bytes = length + HEADER_BYTES;
-    if (regionBytes == 0 || bytes <= regionBytes / NEGLIGIBLE_FRACTION) {
-      return bytes;
-    }
-    return bytes > regionBytes
-        ? Math.ceilDiv(bytes, regionBytes) * regionBytes
-        : regionBytes / (regionBytes / bytes);
+    return length + HEADER_BYTES + RegionPadding.ofArray(length, regionBytes);
+  }
+
+  /** The size of the regions that G1 chooses for a heap of this size. */
+  public static long defaultRegionBytes(long heapBytes) {
+    long bytes =
+        Math.clamp(
+            heapBytes / DEFAULT_REGION_COUNT,
+            RegionPadding.MIN_REGION_BYTES,
+            MAX_DEFAULT_REGION_BYTES);
+    return 2 * Long.highestOneBit(bytes - 1);
   }
 }

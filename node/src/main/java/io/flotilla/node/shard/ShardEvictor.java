@@ -2,10 +2,12 @@ package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.LogPosition;
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.bytes.SlotSet;
+import io.flotilla.statemachine.keyspace.HeapBound;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
@@ -53,6 +55,7 @@ final class ShardEvictor implements ShardSize {
   private final LockedGrowth lockedGrowth;
 
   private volatile long bytes;
+  private volatile HeapBound heap = HeapBound.ZERO;
   private volatile long reservedBytes;
   private volatile long copyBytes;
   private volatile long servedBytes;
@@ -88,6 +91,11 @@ final class ShardEvictor implements ShardSize {
   }
 
   @Override
+  public long heapBytes(long regionBytes) {
+    return heap.bytes(regionBytes);
+  }
+
+  @Override
   public long reservedBytes() {
     return reservedBytes;
   }
@@ -115,7 +123,11 @@ final class ShardEvictor implements ShardSize {
 
   /** A commit turns a reservation into data. In this order, other threads never miss both. */
   void measureData() {
-    setBytes(machine.bytes() - machine.moves().awaitedBytes());
+    long awaitedBytes = machine.moves().awaitedBytes();
+    HeapBound bound = machine.heapBound();
+    setSize(
+        machine.bytes() - awaitedBytes,
+        new HeapBound(bound.unpaddedBytes() - awaitedBytes, bound.padding()));
     reservedBytes = machine.transactions().reservedBytes();
   }
 
@@ -158,18 +170,20 @@ final class ShardEvictor implements ShardSize {
   /** Records that the keys are about to be replaced by those of a snapshot. */
   void beginRestore() {
     loading = true;
-    setBytes(0);
+    setSize(0, HeapBound.ZERO);
   }
 
   /** Removes the replica's data from the node's total. */
   void close() {
-    setBytes(0);
+    setSize(0, HeapBound.ZERO);
     closed = true;
   }
 
-  private void setBytes(long newBytes) {
-    if (newBytes != bytes && !closed) {
-      node.heap().pool().addData(newBytes - bytes);
+  private void setSize(long newBytes, HeapBound newHeap) {
+    assert newHeap.unpaddedBytes() >= newBytes : newHeap + " is below " + newBytes;
+    if (!closed && (newBytes != bytes || !newHeap.equals(heap))) {
+      node.heap().pool().addData(newHeap.bytes(HeapSize.REGION_BYTES) - heapBytes());
+      heap = newHeap;
       bytes = newBytes;
     }
   }

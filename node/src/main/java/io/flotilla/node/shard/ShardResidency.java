@@ -40,7 +40,7 @@ final class ShardResidency implements UnloadableState {
 
   @Override
   public long bytes() {
-    return shard.size().bytes() + shard.chunkSender.heldBytes();
+    return shard.size().heapBytes() + shard.chunkSender.heldBytes();
   }
 
   @Override

@@ -15,6 +15,7 @@ import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.hooks.ShardSize;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.log.EntryBudget;
@@ -152,6 +153,56 @@ final class NodeMemoryTest {
     sizes.put(shard(1), new Size(0, false, true, 0, 100 * MIB, 0));
 
     assertThat(a.budget().freeBytes()).isEqualTo(free - 100 * MIB);
+  }
+
+  /** Elements that share their memory for now, so that no measurement shows their padding. */
+  private record Copies(int count, int length, boolean canEvict) implements ShardSize {
+    @Override
+    public long bytes() {
+      return (long) count * length;
+    }
+
+    @Override
+    public long heapBytes(long regionBytes) {
+      return bytes() + count * RegionPadding.ofArray(length, regionBytes);
+    }
+
+    @Override
+    public long heapBytes() {
+      return heapBytes(MIB);
+    }
+
+    @Override
+    public boolean isCurrent() {
+      return true;
+    }
+  }
+
+  @Test
+  void leaderAdmitsByThePaddingInItsFollowersRegions() {
+    Node a = new Node('a', 16_384);
+    new Node('b', 256);
+    sizes.put(shard(0), new Copies(100, 520 << 10, false));
+    advance(TICK);
+    assertThat(a.memory.isFull()).isFalse();
+
+    sizes.put(shard(0), new Copies(150, 520 << 10, false));
+    advance(TICK);
+
+    assertThat(a.memory.fullHeaps()).contains(node('b'));
+    assertThat(a.memory.dataLimit().usedBytes()).isEqualTo(150 * (520 << 10));
+  }
+
+  @Test
+  void cacheOfPaddedElementsEvictsBeforeItsHeapIsFull() {
+    view = MaxmemoryLimitTest.view(3, 1 << 30, "allkeys-lru", "a");
+    Node a = new Node('a', 256);
+    Copies almostFull = new Copies(125, 520 << 10, true);
+    sizes.put(shard(0), almostFull);
+    advance(TICK);
+
+    assertThat(a.memory.dataLimit().quotaBytes(shard(0), 1 << 30)).isLessThan(almostFull.bytes());
+    assertThat(a.memory.dataLimit().freeHeapBytes()).isPositive();
   }
 
   @Test

@@ -18,6 +18,7 @@ import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.keyspace.EvictionSampler;
+import io.flotilla.statemachine.keyspace.HeapBound;
 import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.keyspace.MemorySettings;
 import io.flotilla.statemachine.keyspace.NotificationConfig;
@@ -119,6 +120,7 @@ public final class ShardStateMachine {
   private ShardState state = new ShardState();
   private Function<ByteString, FunctionLibrary> libraryCompiler = FunctionLibrary::new;
   private Databases databases = state.databases();
+  private HeapBound restoredHeap = HeapBound.ZERO;
   private final StoredValues storedValues = new StoredValues(databases);
 
   /**
@@ -717,6 +719,7 @@ public final class ShardStateMachine {
       return reply;
     } finally {
       locks.ignore(false);
+      databases.releaseLongKeys();
     }
   }
 
@@ -929,6 +932,11 @@ public final class ShardStateMachine {
     return databases.bytes();
   }
 
+  /** See {@link Databases#heapBound}. */
+  public HeapBound heapBound() {
+    return databases.heapBound();
+  }
+
   /** How much bulk loads added to {@link #bytes} in the last entry. */
   public long loadedBytes() {
     return executor.loadedBytes();
@@ -1053,16 +1061,26 @@ public final class ShardStateMachine {
   public void restore(InputStream in) throws IOException {
     dropState();
     ShardState fresh = new ShardState();
-    new ChunkReader(in, fresh::restoreChunk).read(header -> fresh.restore(header)::at);
+    try {
+      new ChunkReader(in, fresh::restoreChunk).read(header -> fresh.restore(header)::at);
+    } finally {
+      restoredHeap = fresh.databases().heapBound();
+    }
     fresh.transactionsSection.endRestore();
     Databases restored = fresh.databases();
     if (fresh.featureLevel < FeatureLevel.CROSS_SHARD_TRANSACTIONS) {
       fresh.blocked.recoverReadyKeys(restored); // An AWAIT step also blocks on missing streams.
     }
     restored.hide(fresh.moving.slots());
+    restored.releaseLongKeys();
     state = fresh;
     rebind();
     changesAtSnapshot = databases.stats().changes();
+  }
+
+  /** The heap of the keys that the last {@link #restore} has read, even if it then failed. */
+  public HeapBound restoredHeap() {
+    return restoredHeap;
   }
 
   /** Makes the state machine empty, as it is before its first entry. */

@@ -20,6 +20,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Invariant: the bytes of the last page beyond the length are zero.
  */
 public final class PagedBuffer {
+  /** This object, its counter and an empty set of owned pages. */
+  private static final int OBJECT_BYTES = 104;
+
   private byte[][] pages;
   private int length;
 
@@ -57,6 +60,16 @@ public final class PagedBuffer {
 
   public int length() {
     return length;
+  }
+
+  /** Adds the heap that its content takes once it is frozen. */
+  public void tallyContent(HeapTally tally) {
+    PagedBytes.tallyHeap(pages, length, tally);
+  }
+
+  /** The most heap that the buffer takes beyond its content. */
+  public long overheadBytes() {
+    return OBJECT_BYTES + 2L * pages.length / Byte.SIZE;
   }
 
   public byte at(int index) {

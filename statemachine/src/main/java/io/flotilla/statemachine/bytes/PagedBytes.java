@@ -24,6 +24,8 @@ public final class PagedBytes {
   /** No budget charges spare capacity, and one script can append to every string. */
   private static final int SPARE_FRACTION = 16;
 
+  private static final int OBJECT_BYTES = 16;
+
   /** Receives consecutive runs of bytes, which it must not modify. */
   @FunctionalInterface
   public interface RunVisitor {
@@ -82,6 +84,16 @@ public final class PagedBytes {
 
   public int length() {
     return length;
+  }
+
+  static void tallyHeap(byte[][] pages, int length, HeapTally tally) {
+    int count = pageCount(length);
+    tally.addArray((long) HeapTally.REFERENCE_BYTES * pages.length);
+    tally.add(OBJECT_BYTES);
+    if (count > 0) {
+      tally.add((count - 1) * HeapTally.arrayBytes(PAGE_BYTES));
+      tally.addArray(pages[count - 1].length);
+    }
   }
 
   /** Visits the bytes from {@code from} to {@code to}, exclusive. */

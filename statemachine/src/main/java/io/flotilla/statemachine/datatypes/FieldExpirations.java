@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.ArrayList;
 import java.util.List;
@@ -14,6 +15,8 @@ import org.jspecify.annotations.Nullable;
  * names alone.
  */
 final class FieldExpirations {
+  private static final int OBJECT_BYTES = 24;
+
   /** Above this many fields, the set is always in the large encoding. */
   private static final int COMPACT_FIELDS = EncodingLimits.DEFAULT.zsetMaxListpackEntries();
 
@@ -87,6 +90,12 @@ final class FieldExpirations {
     }
     long bytes = contentBytes();
     return Leaf.OVERHEAD_BYTES + (size() <= COMPACT_FIELDS ? bytes : bytes * 9 / 4);
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    byExpiry.tallyHeap(tally);
   }
 
   /** The bytes of the names and expiration times, independent of the encoding. */

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.Arrays;
 import java.util.List;
@@ -32,6 +33,8 @@ import org.jspecify.annotations.Nullable;
  * them.
  */
 public final class HashValue implements Value {
+  private static final int OBJECT_BYTES = 24;
+
   /** Maximum size of a small hash regardless of the limits, because it must fit in a byte array. */
   private static final int MAX_SMALL_BYTES = 1 << 28;
 
@@ -467,6 +470,20 @@ public final class HashValue implements Value {
     Leaf small = small();
     long bytes = small != null ? small.footprint() : large().footprint();
     return expiringFields == null ? bytes : bytes + expiringFields.footprint();
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    Leaf small = small();
+    if (small != null) {
+      small.tallyHeap(tally);
+    } else {
+      large().tallyHeap(tally);
+    }
+    if (expiringFields != null) {
+      expiringFields.tallyHeap(tally);
+    }
   }
 
   @Override

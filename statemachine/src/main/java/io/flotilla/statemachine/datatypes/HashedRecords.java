@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.ShortCopies;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.lang.invoke.MethodHandles;
@@ -37,6 +38,8 @@ import org.jspecify.annotations.Nullable;
  * so the branches alone determine the leaf for a hash.
  */
 final class HashedRecords {
+  private static final int OBJECT_BYTES = 24;
+
   /** The payload is a packed element. */
   static final int ELEMENT = -1;
 
@@ -515,6 +518,15 @@ final class HashedRecords {
 
   long footprint() {
     return LeafSequence.footprint(bytesUpTo(Long.MAX_VALUE));
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    leaves.tallyHeap(tally);
+    if (unsorted != null) {
+      unsorted.tallyHeap(tally);
+    }
   }
 
   /** Emits the members in order, each followed by its payload if that is an element. */

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.Integers;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
@@ -16,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  * hundred integers. The width grows as needed and never shrinks.
  */
 final class IntSet {
+  private static final int OBJECT_BYTES = 16;
+
   private static final VarHandle SHORT =
       MethodHandles.byteArrayViewVarHandle(short[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle INT =
@@ -36,6 +39,12 @@ final class IntSet {
   private IntSet(Leaf leaf, int width) {
     this.leaf = leaf;
     this.width = width;
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    leaf.tallyHeap(tally);
   }
 
   static IntSet ofLeaf(Leaf leaf) {

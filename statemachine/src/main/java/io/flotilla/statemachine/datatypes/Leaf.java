@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 import org.jspecify.annotations.Nullable;
 
@@ -23,10 +24,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class Leaf {
   /** Free space that is never released: the reallocation would cost more than it saves. */
-  static final int TOLERATED_BYTES = 32;
+  private static final int TOLERATED_BYTES = 32;
 
   /** Overhead of a leaf and its enclosing value, excluding the array. */
   static final long OVERHEAD_BYTES = 56;
+
+  /** The size of this object. */
+  static final int OBJECT_BYTES = 40;
 
   byte[] array;
   int start;
@@ -37,6 +41,9 @@ final class Leaf {
 
   /** The length that its {@link LeafSequence} last accounted for. */
   int countedBytes;
+
+  /** The same for its capacity. */
+  int countedCapacity;
 
   /**
    * Token of the owner that may modify this leaf in place; all others must copy it first ({@link
@@ -77,6 +84,12 @@ final class Leaf {
     return OVERHEAD_BYTES + length() + length() / 32;
   }
 
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    tally.addArray(array.length);
+  }
+
   /** The size of the array in bytes. */
   int capacity() {
     return array.length;
@@ -86,6 +99,7 @@ final class Leaf {
   Leaf copy(@Nullable Object newOwner) {
     Leaf copy = new Leaf(Arrays.copyOfRange(array, start, end), 0, length(), count, newOwner);
     copy.countedBytes = countedBytes;
+    copy.countedCapacity = countedCapacity;
     return copy;
   }
 

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.util.Arrays;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
@@ -53,6 +55,15 @@ final class LeafSequence {
   /** A reference, a count and a key. */
   private static final int BRANCH_BYTES_PER_LEAF = 20;
 
+  /** This object, its owner and the headers of the root's arrays. */
+  static final int ROOT_HEAP_BYTES = 128;
+
+  /** A branch with its place in the root, and its arrays at their smallest. */
+  static final int BRANCH_HEAP_BYTES = 104;
+
+  /** A leaf's object, and its place in a branch that has room for half as many again. */
+  static final int LEAF_HEAP_BYTES = Leaf.OBJECT_BYTES + 24;
+
   private static final int LEAF_BITS = 10;
   private static final int LEAF_MASK = (1 << LEAF_BITS) - 1;
 
@@ -63,6 +74,10 @@ final class LeafSequence {
   private long records;
   private long recordBytes;
   private Object owner = new Object();
+
+  // The heap that the leaves take. Not replicated state.
+  private long leafHeapBytes;
+  private RegionPadding leafPadding = RegionPadding.NONE;
 
   /** Total size of the shared leaves that were copied or removed. Not replicated state. */
   private long unsharedBytes;
@@ -84,6 +99,8 @@ final class LeafSequence {
     size = other.size;
     records = other.records;
     recordBytes = other.recordBytes;
+    leafHeapBytes = other.leafHeapBytes;
+    leafPadding = other.leafPadding;
   }
 
   private static final class Branch {
@@ -96,9 +113,9 @@ final class LeafSequence {
 
     Branch(Object owner) {
       this.owner = owner;
-      leaves = new Leaf[4];
-      counts = new int[4];
-      keys = new long[4];
+      leaves = new Leaf[1];
+      counts = new int[1];
+      keys = new long[1];
     }
 
     Branch(Object owner, Branch other) {
@@ -140,7 +157,7 @@ final class LeafSequence {
       System.arraycopy(counts, position + 1, counts, position, size - position);
       System.arraycopy(keys, position + 1, keys, position, size - position);
       leaves[size] = null;
-      if (leaves.length > 16 && size < leaves.length / 2) {
+      if (leaves.length > size + size / 2 + 1) {
         resize(size + size / 4);
       }
     }
@@ -216,6 +233,21 @@ final class LeafSequence {
 
   static long footprint(long recordBytes) {
     return OVERHEAD_BYTES + recordBytes + recordBytes / 8;
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(heapBytes(), leafPadding);
+  }
+
+  /** The same without padding. */
+  long heapBytes() {
+    return ROOT_HEAP_BYTES + (long) BRANCH_HEAP_BYTES * size + leafHeapBytes;
+  }
+
+  private void countHeap(int capacity, int sign) {
+    leafHeapBytes += sign * (LEAF_HEAP_BYTES + HeapTally.arrayBytes(capacity));
+    leafPadding = leafPadding.plusArray(capacity, sign);
   }
 
   /** Emits the elements of all leaves in order. */
@@ -354,6 +386,7 @@ final class LeafSequence {
       reportCopy(leaf.footprint());
       leaf = leaf.copy(owner);
       branch.leaves[position & LEAF_MASK] = leaf;
+      resized(leaf); // the copy has no free space
     }
     return leaf;
   }
@@ -382,7 +415,9 @@ final class LeafSequence {
   @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   void trim(int position) {
     if (leaf(position).owner == owner || leaf(position).count > 1) {
-      writable(position).trim();
+      Leaf leaf = writable(position);
+      leaf.trim();
+      resized(leaf);
     }
   }
 
@@ -403,6 +438,11 @@ final class LeafSequence {
   void resized(Leaf leaf) {
     recordBytes += leaf.length() - leaf.countedBytes;
     leaf.countedBytes = leaf.length();
+    if (leaf.capacity() != leaf.countedCapacity) {
+      countHeap(leaf.countedCapacity, -1);
+      leaf.countedCapacity = leaf.capacity();
+      countHeap(leaf.countedCapacity, 1);
+    }
   }
 
   /** Updates the root's copy of a branch's first key and record count. */
@@ -421,6 +461,8 @@ final class LeafSequence {
     records += leaf.count;
     leaf.countedBytes = leaf.length();
     recordBytes += leaf.length();
+    leaf.countedCapacity = leaf.capacity();
+    countHeap(leaf.countedCapacity, 1);
     if (size == 0) {
       insertBranch(0, new Branch(owner));
     }
@@ -462,6 +504,7 @@ final class LeafSequence {
     Branch branch = writableBranch(inBranch);
     records -= branch.counts[position & LEAF_MASK];
     recordBytes -= branch.at(position & LEAF_MASK).countedBytes;
+    countHeap(branch.at(position & LEAF_MASK).countedCapacity, -1);
     branch.remove(position & LEAF_MASK);
     if (branch.size == 0) {
       removeBranch(inBranch);
@@ -551,6 +594,7 @@ final class LeafSequence {
   void validate() {
     long sum = 0;
     long bytes = 0;
+    HeapTally heap = new HeapTally();
     long lastKey = Long.MIN_VALUE;
     for (int i = 0; i < size; i++) {
       Branch branch = branches[i];
@@ -566,6 +610,8 @@ final class LeafSequence {
         lastKey = branch.keys[j];
         inBranch += leaf.count;
         bytes += leaf.length();
+        heap.add(LEAF_HEAP_BYTES);
+        heap.addArray(leaf.capacity());
       }
       check(inBranch == branch.records, "branch record count mismatch");
       check(inBranch == branchRecords[i], "root and branch record counts differ");
@@ -574,6 +620,8 @@ final class LeafSequence {
     }
     check(sum == records, "total record count mismatch");
     check(recordBytes == bytes, "total byte count mismatch");
+    check(leafHeapBytes == heap.bytes(), "heap size mismatch");
+    check(leafPadding.plus(heap.padding(), -1).isNone(), "padding mismatch");
   }
 
   static void check(boolean condition, String message) {

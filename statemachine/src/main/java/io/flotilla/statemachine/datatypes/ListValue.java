@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
@@ -26,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * quicklist} in Redis.
  */
 public final class ListValue implements Value {
+  private static final int OBJECT_BYTES = 16;
+
   /** Redis's default node size. An insert in the middle moves at most half of it. */
   private static final int LEAF_BYTES = 8192;
 
@@ -645,6 +648,16 @@ public final class ListValue implements Value {
   @Override
   public long footprint() {
     return small != null ? small.footprint() : large().footprint();
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    if (small != null) {
+      small.tallyHeap(tally);
+    } else {
+      large().tallyHeap(tally);
+    }
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -23,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * strings.
  */
 final class ScoredRecords {
+  private static final int OBJECT_BYTES = 16;
+
   /** Limits the bytes that a search scans and an insert moves. */
   private static final int LEAF_BYTES = 2048;
 
@@ -287,6 +290,12 @@ final class ScoredRecords {
 
   long footprint() {
     return leaves.footprint();
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    leaves.tallyHeap(tally);
   }
 
   /** Emits the members in order, each with its score. */

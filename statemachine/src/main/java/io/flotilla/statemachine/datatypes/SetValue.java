@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.Objects;
@@ -24,6 +25,8 @@ import org.jspecify.annotations.Nullable;
  * member.
  */
 public final class SetValue implements Value {
+  private static final int OBJECT_BYTES = 24;
+
   /** The encoding of a set. */
   public enum Form {
     /** Ascending integers. */
@@ -368,6 +371,18 @@ public final class SetValue implements Value {
       return Leaf.OVERHEAD_BYTES + integers.bytes();
     }
     return small != null ? small.footprint() : large().footprint();
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    if (integers != null) {
+      integers.tallyHeap(tally);
+    } else if (small != null) {
+      small.tallyHeap(tally);
+    } else {
+      large().tallyHeap(tally);
+    }
   }
 
   @Override

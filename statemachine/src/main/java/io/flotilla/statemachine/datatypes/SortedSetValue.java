@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
@@ -23,6 +24,8 @@ import org.jspecify.annotations.Nullable;
  * <p>A score is any double except NaN. −0 sorts as 0, and the small encoding stores it as 0.
  */
 public final class SortedSetValue implements Value {
+  private static final int OBJECT_BYTES = 24;
+
   private static final byte[] EMPTY_MEMBER = {};
 
   private final SipHash hash;
@@ -473,6 +476,17 @@ public final class SortedSetValue implements Value {
   @Override
   public long footprint() {
     return small != null ? small.footprint() : order().footprint() + scores().footprint();
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    if (small != null) {
+      small.tallyHeap(tally);
+    } else {
+      order().tallyHeap(tally);
+      scores().tallyHeap(tally);
+    }
   }
 
   @Override

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.lang.invoke.MethodHandles;
 import java.lang.invoke.VarHandle;
 import java.nio.ByteOrder;
@@ -52,6 +53,21 @@ public final class StreamGroup {
   /** Overhead of a group in bytes, excluding its name and consumers. */
   private static final long GROUP_BYTES = 384;
 
+  /** The heap of this object, its entry among the groups, its empty trees and its name's header. */
+  private static final long GROUP_HEAP_BYTES = 264;
+
+  /** The same for a consumer, with its two tree nodes and an empty list. */
+  private static final long CONSUMER_HEAP_BYTES = 160 + LeafSequence.ROOT_HEAP_BYTES;
+
+  /** The first branch and leaf of a consumer's list, with their free space. */
+  private static final long FIRST_LEAF_HEAP_BYTES =
+      LeafSequence.BRANCH_HEAP_BYTES + LeafSequence.LEAF_HEAP_BYTES + 48;
+
+  /** An ID in a consumer's list, whose leaves hold 512 bytes on average or more. */
+  private static final long OWNED_ID_HEAP_BYTES = 21;
+
+  private static final long FREE_NUMBER_HEAP_BYTES = 16;
+
   private static final VarHandle LONG =
       MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
   private static final VarHandle INT =
@@ -74,12 +90,17 @@ public final class StreamGroup {
   private StreamId lastId;
   private long entriesRead;
   private long consumerNameBytes;
+  private int freeCount;
+
+  /** Of its own name and those of its consumers. */
+  private RegionPadding namePadding;
 
   StreamGroup(byte[] name, StreamId lastId, long entriesRead, ConsumerGroupTotals totals) {
     this.name = name;
     this.lastId = lastId;
     this.entriesRead = entriesRead;
     this.totals = totals;
+    namePadding = RegionPadding.ofArray(name.length);
     pending = new IdRecords(PAYLOAD_BYTES);
     consumers = new CopyOnWriteTree<>(Arrays::compareUnsigned);
     byNumber = new CopyOnWriteTree<>(Integer::compare);
@@ -95,6 +116,8 @@ public final class StreamGroup {
     consumers = original.consumers.copy();
     byNumber = original.byNumber.copy();
     free = original.free;
+    freeCount = original.freeCount;
+    namePadding = original.namePadding;
     claimOrder = original.claimOrder == null ? null : original.claimOrder.copy();
     consumerNameBytes = original.consumerNameBytes;
     addToTotals(1);
@@ -111,6 +134,18 @@ public final class StreamGroup {
     totals.released += sign * releasedCount();
     totals.bytes += sign * (consumerNameBytes + recordBytes * pending.size());
     totals.weight += sign * (1 + consumers.size() + pending.size());
+    totals.heap.add(heapBytes(), namePadding, sign);
+  }
+
+  private long heapBytes() {
+    return GROUP_HEAP_BYTES
+        + name.length
+        + pending.leaves().heapBytes()
+        + CONSUMER_HEAP_BYTES * consumers.size()
+        + consumerNameBytes
+        + FIRST_LEAF_HEAP_BYTES * Math.min(consumers.size(), pending.size())
+        + (OWNED_ID_HEAP_BYTES + (claimOrder == null ? 0 : ClaimOrder.ENTRY_BYTES)) * pending.size()
+        + FREE_NUMBER_HEAP_BYTES * freeCount;
   }
 
   /** The name. It must not be modified. */
@@ -153,13 +188,17 @@ public final class StreamGroup {
   /** Adds a consumer. The name must not be in use. */
   public StreamConsumer addConsumer(byte[] consumerName, long nowMillis) {
     int number = free == null ? byNumber.size() : free.number;
-    free = free == null ? null : free.next;
     StreamConsumer consumer = new StreamConsumer(consumerName, number, new IdRecords(0));
     consumer.markSeen(nowMillis);
     byNumber.put(number, consumer);
     addToTotals(-1);
     consumers.put(consumerName, number);
     consumerNameBytes += consumerName.length;
+    namePadding = namePadding.plusArray(consumerName.length, 1);
+    if (free != null) {
+      free = free.next;
+      freeCount--;
+    }
     addToTotals(1);
     if (totals.listener != null) {
       totals.listener.consumerAdded(this, consumerName);
@@ -181,7 +220,9 @@ public final class StreamGroup {
     consumers.remove(consumer.name);
     byNumber.remove(consumer.number);
     free = new FreeNumber(consumer.number, free);
+    freeCount++;
     consumerNameBytes -= consumer.name.length;
+    namePadding = namePadding.plusArray(consumer.name.length, -1);
     addToTotals(1);
   }
 

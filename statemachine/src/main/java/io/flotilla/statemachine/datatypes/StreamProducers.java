@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.util.Arrays;
 import java.util.Comparator;
 import java.util.List;
@@ -101,6 +103,7 @@ public final class StreamProducers {
   private long added;
   private long duplicates;
   private long nameBytes;
+  private RegionPadding namePadding = RegionPadding.NONE;
   private long nextProducerNumber;
 
   /** Creates the state without messages. Limits outside their ranges are clamped. */
@@ -121,6 +124,7 @@ public final class StreamProducers {
     added = original.added;
     duplicates = original.duplicates;
     nameBytes = original.nameBytes;
+    namePadding = original.namePadding;
     nextProducerNumber = original.nextProducerNumber;
   }
 
@@ -141,6 +145,7 @@ public final class StreamProducers {
       byNumber.clear();
       all.clear();
       nameBytes = 0;
+      namePadding = RegionPadding.NONE;
     }
     durationSeconds = newDurationSeconds;
     maxSize = newMaxSize;
@@ -198,7 +203,7 @@ public final class StreamProducers {
     producer.byIid.put(iid, message);
     producer.oldestFirst.put(message, message);
     all.put(message, producer.number);
-    nameBytes += iid.length;
+    countName(iid, 1);
     added++;
   }
 
@@ -218,7 +223,7 @@ public final class StreamProducers {
     Producer producer = new Producer(nextProducerNumber++, name);
     producers.put(name, producer.number);
     byNumber.put(producer.number, producer);
-    nameBytes += name.length;
+    countName(name, 1);
     return producer;
   }
 
@@ -230,7 +235,12 @@ public final class StreamProducers {
     producer.byIid.remove(message.iid);
     producer.oldestFirst.remove(message);
     all.remove(message);
-    nameBytes -= message.iid.length;
+    countName(message.iid, -1);
+  }
+
+  private void countName(byte[] name, int sign) {
+    nameBytes += (long) sign * name.length;
+    namePadding = namePadding.plusArray(name.length, sign);
   }
 
   private boolean isExpired(Message message, long nowMillis) {
@@ -248,7 +258,7 @@ public final class StreamProducers {
       if (producer.byIid.isEmpty()) {
         producers.remove(producer.name);
         byNumber.remove(producer.number);
-        nameBytes -= producer.name.length;
+        countName(producer.name, -1);
       }
     }
     return removed;
@@ -301,6 +311,11 @@ public final class StreamProducers {
   /** Its part of {@link Value#footprint}. */
   public long footprint() {
     return OVERHEAD_BYTES * weight() + nameBytes;
+  }
+
+  /** See {@link Value#tallyHeap}. */
+  void tallyHeap(HeapTally tally) {
+    tally.add(footprint(), namePadding);
   }
 
   long bytes() {

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 import java.util.Collection;
 import java.util.OptionalLong;
@@ -38,6 +39,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A stream with no entries still exists.
  */
 public final class StreamValue implements Value {
+  /** This object, its IDs, its map of groups and their totals. */
+  private static final int OBJECT_BYTES = 240;
+
   /** Index nodes of an empty stream: only the root. */
   private static final int ROOT = 1;
 
@@ -570,6 +574,15 @@ public final class StreamValue implements Value {
     return blocks.footprint()
         + groupTotals.footprint
         + (producers == null ? 0 : producers.footprint());
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES + groupTotals.heap.bytes(), groupTotals.heap.padding());
+    blocks.tallyHeap(tally);
+    if (producers != null) {
+      producers.tallyHeap(tally);
+    }
   }
 
   @Override

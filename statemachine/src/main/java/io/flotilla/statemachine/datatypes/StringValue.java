@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.bytes.PagedBuffer;
 import io.flotilla.statemachine.bytes.PagedBytes;
@@ -56,6 +57,8 @@ public final class StringValue implements Value {
 
   /** A draft of a string up to this length is a full copy. */
   private static final int COPIED_DRAFT_LENGTH = 16 * 1024;
+
+  private static final int OBJECT_BYTES = 32;
 
   private static final byte[] NO_BYTES = {};
 
@@ -332,6 +335,19 @@ public final class StringValue implements Value {
   @Override
   public long footprint() {
     return length;
+  }
+
+  /** The keyspace stores a string that was never modified in place without this object. */
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    if (paged == null) {
+      tally.addArray(array.length);
+    } else {
+      paged.tallyContent(tally);
+    }
+    if (changedInPlace) {
+      tally.add(OBJECT_BYTES + (paged == null ? 0 : paged.overheadBytes()));
+    }
   }
 
   @Override

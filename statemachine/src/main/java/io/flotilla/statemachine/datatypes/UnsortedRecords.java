@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.datatypes;
 
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.bytes.HeapTally;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SortedMap;
@@ -14,9 +16,16 @@ import java.util.TreeMap;
 final class UnsortedRecords {
   private static final int BUCKETS = 256;
 
+  /** A map entry and a list. */
+  private static final int BUCKET_BYTES = 128;
+
   private final SortedMap<Integer, List<Leaf>> buckets = new TreeMap<>();
   private long count;
   private long bytes;
+  private long runCount;
+
+  /** Of the records, each of which gets its own leaf if it is long. Kept until all are sorted. */
+  private RegionPadding padding = RegionPadding.NONE;
 
   long count() {
     return count;
@@ -24,6 +33,15 @@ final class UnsortedRecords {
 
   long bytes() {
     return bytes;
+  }
+
+  /** Adds what the records take now or in leaves, to which even a read may move them. */
+  void tallyHeap(HeapTally tally) {
+    long leaves =
+        Math.max(runCount, count / HashedRecords.LEAF_RECORDS)
+            + 2 * bytes / HashedRecords.LEAF_BYTES;
+    long leafBytes = LeafSequence.LEAF_HEAP_BYTES + HeapTally.MAX_ARRAY_OVERHEAD_BYTES;
+    tally.add(bytes + leaves * leafBytes + (long) BUCKET_BYTES * buckets.size(), padding);
   }
 
   /** Copies records, each of which ends at the next offset. */
@@ -39,6 +57,7 @@ final class UnsortedRecords {
       System.arraycopy(array, offsets[i], run.array, run.end, length);
       run.end += length;
       run.count++;
+      padding = padding.plusArray(length, 1);
     }
     count += offsets.length - 1;
     bytes += offsets[offsets.length - 1];
@@ -50,6 +69,7 @@ final class UnsortedRecords {
       if (lengths[bucket] > 0) {
         runs[bucket] = Leaf.of(new byte[lengths[bucket]], 0);
         runs[bucket].end = 0;
+        runCount++;
         buckets.computeIfAbsent(bucket, empty -> new ArrayList<>()).add(runs[bucket]);
       }
     }
@@ -70,6 +90,7 @@ final class UnsortedRecords {
       all.raw(run.array, 0, run.length());
       records += run.count;
     }
+    runCount -= runs.size();
     count -= records;
     bytes -= all.size();
     return Leaf.of(all.array(), records);

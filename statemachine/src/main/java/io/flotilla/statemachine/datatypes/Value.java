@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.datatypes;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
@@ -68,10 +69,16 @@ public sealed interface Value
   long bytesUpTo(long limit);
 
   /**
-   * Estimated heap size in bytes, which maxmemory limits. Called on every change, so it reads no
+   * The counted size, which maxmemory and budgets limit. Called on every change, so it reads no
    * elements. Computed from the content rather than array capacities, so all replicas agree.
    */
   long footprint();
+
+  /**
+   * Adds at least the heap that it takes in its current layout, as if it shared nothing. Called on
+   * every change, so it reads no elements.
+   */
+  void tallyHeap(HeapTally tally);
 
   /** Emits all elements in order. A string is one element. */
   void emit(ElementVisitor visitor);

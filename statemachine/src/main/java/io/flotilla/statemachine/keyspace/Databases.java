@@ -35,6 +35,9 @@ public final class Databases {
 
   private static final int SLOT_BITS = Integer.numberOfTrailingZeros(HashSlot.COUNT);
 
+  /** The per-slot arrays of a keyspace, with their padding. */
+  private static final long SLOT_ARRAYS_HEAP_BYTES = KeyspaceBytes.EMPTY_BYTES * 9 / 8;
+
   private final SharedKeyspaceState shared = new SharedKeyspaceState();
   private final Keyspace[] keyspaces = new Keyspace[COUNT];
   private final WatchTokens watchTokens = new WatchTokens(this, shared);
@@ -95,6 +98,15 @@ public final class Databases {
     if (shared.hasUnpagedKeys) {
       shared.hasUnpagedKeys = false;
       all().forEach(Keyspace::moveStringsToPages);
+    }
+    releaseLongKeys();
+  }
+
+  /** Ends a read or a load: the keyspaces drop the long keys that they have looked up. */
+  public void releaseLongKeys() {
+    if (shared.holdsLongKeys) {
+      shared.holdsLongKeys = false;
+      all().forEach(Keyspace::forgetLookups);
     }
   }
 
@@ -274,7 +286,23 @@ public final class Databases {
     return largest;
   }
 
-  /** The approximate heap size of the keys and values; the same on all replicas. */
+  /**
+   * The heap that the keys and values can take. It is at least their counted size, which covers the
+   * layout that a load gives them, and that of most other replicas.
+   */
+  public HeapBound heapBound() {
+    return new HeapBound(Math.max(bytes(), layoutBytes()), shared.heap.padding());
+  }
+
+  /** The heap that they take in this replica's layout, without padding. */
+  public long layoutBytes() {
+    return shared.heap.bytes()
+        + SLOT_ARRAYS_HEAP_BYTES * shared.allocated.length
+        + shared.pagePool.heapBytes()
+        + shared.tombstones.heapBytes();
+  }
+
+  /** The counted size of the keys and values; the same on all replicas. */
   public long bytes() {
     long bytes = KeyspaceBytes.EMPTY_BYTES;
     for (Keyspace keyspace : shared.allocated) {
@@ -364,6 +392,16 @@ public final class Databases {
   public long bytesOfSlot(int slot) {
     int anchored = anchoredAt(slot);
     return at(FIRST).bytesOfSlot(slot) + (anchored == FIRST ? 0 : at(anchored).bytesOfAllSlots());
+  }
+
+  /** The same with the padding of long arrays, in a heap with regions of this size. */
+  public long paddedBytesOfSlot(int slot, long regionBytes) {
+    long bytes = bytesOfSlot(slot) + at(FIRST).paddingOfSlot(slot, regionBytes);
+    int anchored = anchoredAt(slot);
+    for (int each = 0; anchored != FIRST && each < HashSlot.COUNT; each++) {
+      bytes += at(anchored).paddingOfSlot(each, regionBytes);
+    }
+    return bytes;
   }
 
   /** The number of keys in one slot, with those of the database whose anchor it is. */

@@ -184,7 +184,7 @@ final class KeyEntry {
       range.setUnpacked(position, stored, pool);
       unpacked = stored;
     } else {
-      stored.value(value);
+      stored.value(value, range.heap);
     }
     stored.words = words;
     stored.savedBytes = (short) savedBytes;

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.keyspace;
 
 import static io.flotilla.statemachine.keyspace.RecordPages.NO_ADDRESS;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.util.Arrays;
@@ -42,6 +43,14 @@ final class KeyRange implements Expirable {
   /** In a larger range, the first guess is so far off that a second one is faster than a scan. */
   private static final int ONE_GUESS_KEYS = 32;
 
+  /** This object, and its place among the ranges that expire. */
+  private static final int OBJECT_BYTES = 80;
+
+  final TableHeap heap;
+
+  /** The part of that which is this range's objects, arrays and pages. */
+  private int countedBytes;
+
   private long[] index;
   final RecordPages pages;
   private @Nullable UnpackedKey @Nullable [] unpacked;
@@ -67,11 +76,14 @@ final class KeyRange implements Expirable {
   private int lastWalk2;
 
   /** Creates an empty range that no walk up to this number needs to visit. */
-  KeyRange(int depth, int prefix, int lastWalk) {
-    this(depth, prefix, lastWalk, new long[MIN_CAPACITY], new RecordPages());
+  KeyRange(int depth, int prefix, int lastWalk, TableHeap heap) {
+    this(depth, prefix, lastWalk, new long[MIN_CAPACITY], new RecordPages(), heap);
+    recount();
   }
 
-  private KeyRange(int depth, int prefix, int lastWalk, long[] index, RecordPages pages) {
+  private KeyRange(
+      int depth, int prefix, int lastWalk, long[] index, RecordPages pages, TableHeap heap) {
+    this.heap = heap;
     this.depth = depth;
     this.prefix = prefix;
     this.lastWalk0 = lastWalk;
@@ -224,6 +236,7 @@ final class KeyRange implements Expirable {
       compact(length, pool);
     }
     setAddress(position, pages.allocate(length, upcomingBytes, pool));
+    recount();
   }
 
   /** Replaces a key's record. */
@@ -233,18 +246,43 @@ final class KeyRange implements Expirable {
       unpacked = new UnpackedKey[index.length];
     }
     unpacked[position] = key;
+    key.countIn(heap, 1);
     if (pages.needsCompaction(0)) {
       compact(0, pool);
     }
+    recount();
   }
 
   private void release(int position) {
     if (address(position) != NO_ADDRESS) {
       pages.free(address(position), recordLength(position));
       setAddress(position, NO_ADDRESS);
-    } else if (unpacked != null) {
+    } else if (unpacked != null && unpacked[position] != null) {
+      unpacked[position].countIn(heap, -1);
       unpacked[position] = null;
     }
+  }
+
+  /** Reports what the arrays and pages have gained or lost. */
+  private void recount() {
+    long longsBytes = HeapTally.arrayBytes((long) Long.BYTES * index.length);
+    long bytes =
+        OBJECT_BYTES
+            + pages.heapBytes()
+            + (dueTimes == null ? longsBytes : 2 * longsBytes)
+            + (unpacked == null
+                ? 0
+                : HeapTally.arrayBytes((long) HeapTally.REFERENCE_BYTES * index.length));
+    if (bytes != countedBytes) { // accessing the table is a likely cache miss
+      heap.add(bytes - countedBytes);
+      countedBytes = Math.toIntExact(bytes);
+    }
+  }
+
+  /** Releases the heap of an empty range that has left its table. */
+  void discard() {
+    assert size == 0 : size;
+    heap.add(-countedBytes);
   }
 
   private void setAddress(int position, int address) {
@@ -285,6 +323,7 @@ final class KeyRange implements Expirable {
     if (pages.needsCompaction(0)) {
       compact(0, pool);
     }
+    recount();
   }
 
   /** A power of two, so that the half of a split range never reallocates before it splits again. */
@@ -333,7 +372,8 @@ final class KeyRange implements Expirable {
 
   /** Returns a range with another prefix that takes over the keys. This one must not be read. */
   KeyRange withPrefix(int newDepth, int newPrefix, int lastWalk) {
-    KeyRange successor = new KeyRange(newDepth, newPrefix, lastWalk, index, pages);
+    KeyRange successor = new KeyRange(newDepth, newPrefix, lastWalk, index, pages, heap);
+    successor.countedBytes = countedBytes;
     successor.unpacked = unpacked;
     successor.dueTimes = dueTimes;
     successor.size = size;
@@ -369,6 +409,7 @@ final class KeyRange implements Expirable {
     }
     size = from;
     shrink(pool);
+    to.recount();
   }
 
   // ---------------------------------------------------------------- expiration
@@ -384,6 +425,7 @@ final class KeyRange implements Expirable {
       if (dueTimes == null) {
         dueTimes = new long[index.length];
         Arrays.fill(dueTimes, NEVER);
+        recount();
       }
       dueTimes[position] = millis;
       expiring += (millis == NEVER ? 0 : 1) - (old == NEVER ? 0 : 1);

@@ -60,6 +60,9 @@ public final class Keyspace {
    */
   private static final int MAX_SWEPT_FIELDS = 10_000;
 
+  /** A longer key leaves the caches of lookups when its request ends, since nothing counts it. */
+  private static final int MAX_RETAINED_KEY_BYTES = 256;
+
   // Stand-ins for the per-slot arrays, which take 256 KB, until the first write. Never modified.
   private static final @Nullable SlotTable[] NO_TABLES = new SlotTable[HashSlot.COUNT];
   private static final @Nullable KeyRange[] NO_RANGES = new KeyRange[HashSlot.COUNT];
@@ -206,9 +209,16 @@ public final class Keyspace {
     KeyPrefetcher next = new KeyPrefetcher(count);
     for (int i = 0; i < count; i++) {
       next.add(upcomingKeys[i]);
+      shared.holdsLongKeys |= upcomingKeys[i].length > MAX_RETAINED_KEY_BYTES;
     }
     next.prefetch(this, hash);
     prefetcher = next;
+  }
+
+  /** Drops the keys of earlier lookups. */
+  void forgetLookups() {
+    prefetcher = new KeyPrefetcher(0);
+    locate(new byte[0]);
   }
 
   // ---------------------------------------------------------------- reading
@@ -521,10 +531,7 @@ public final class Keyspace {
 
   /** See {@link UnpagedKeys}. */
   void moveStringsToPages() {
-    unpaged.moveToPages(key -> {
-      KeyEntry entry = find(key);
-      return entry == null ? null : entry.unpacked();
-    });
+    unpaged.moveToPages(this::find);
   }
 
   private void store(byte[] key, @Nullable KeyEntry entry, Value value) {
@@ -816,6 +823,11 @@ public final class Keyspace {
     return table == null ? 0 : bytes.of(table);
   }
 
+  long paddingOfSlot(int slot, long regionBytes) {
+    SlotTable table = tables[slot];
+    return table == null ? 0 : table.heap.padding().bytes(regionBytes);
+  }
+
   private List<SlotTable> tablesOf(SlotSet slots) {
     if (!allocated) {
       return List.of();
@@ -996,6 +1008,7 @@ public final class Keyspace {
     }
     if (table != null) {
       tables[slot] = table;
+      table.heap.setAttached(true);
       onlyRanges[slot] = table.first().depth == 0 ? table.first() : null;
       count(table, true);
       walks.reattached(table);
@@ -1202,7 +1215,7 @@ public final class Keyspace {
     if (table == null) {
       allocate();
       // created after every running walk started
-      table = new SlotTable(slot, walks.lastNumber());
+      table = new SlotTable(slot, walks.lastNumber(), shared.heap);
       tables[slot] = table;
       onlyRanges[slot] = table.first();
       occupied[slot >>> 6] |= 1L << slot;
@@ -1350,6 +1363,7 @@ public final class Keyspace {
       vacated.set(slot);
     }
     walks.dropped(table(slot));
+    table(slot).heap.setAttached(false);
     tables[slot] = null;
     onlyRanges[slot] = null;
     occupied[slot >>> 6] &= ~(1L << slot);
@@ -1380,6 +1394,7 @@ public final class Keyspace {
   }
 
   private void cacheLocation(byte[] key, int slot, long hashOfKey) {
+    shared.holdsLongKeys |= key.length > MAX_RETAINED_KEY_BYTES;
     locatedKey = key;
     locatedSlot = slot;
     locatedHash = hashOfKey;

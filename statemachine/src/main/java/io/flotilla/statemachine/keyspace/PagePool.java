@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.ArrayDeque;
 
 /**
@@ -24,6 +25,11 @@ final class PagePool {
     if (pages.size() < MAX_PAGES) {
       pages.addLast(page);
     }
+  }
+
+  /** The most heap that the spare pages and the buffer take, which padding can double. */
+  long heapBytes() {
+    return pages.size() * HeapTally.arrayBytes(RecordPages.MAX_PAGE_BYTES) + 2L * buffer.length;
   }
 
   /** Returns an array of at least this length, for use until the next call. */

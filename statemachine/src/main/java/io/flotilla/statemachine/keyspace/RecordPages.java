@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 
 /**
@@ -23,7 +24,7 @@ final class RecordPages {
   static final int NO_ADDRESS = (1 << ADDRESS_BITS) - 1;
 
   private static final int OFFSET_BITS = 12;
-  private static final int MAX_PAGE_BYTES = 1 << OFFSET_BITS;
+  static final int MAX_PAGE_BYTES = 1 << OFFSET_BITS;
 
   /** A page of at least this length is full-size: it does not grow, and it is reused. */
   private static final int FULL_BYTES = MAX_PAGE_BYTES - PackedRecord.MAX_BYTES;
@@ -33,6 +34,8 @@ final class RecordPages {
 
   /** Dead or free bytes that are never worth reclaiming. */
   private static final int TOLERATED_BYTES = 64;
+
+  private static final int OBJECT_BYTES = 40;
 
   private static final byte[] NO_PAGE = {};
 
@@ -46,6 +49,7 @@ final class RecordPages {
   private int end;
   private int liveBytes;
   private int deadBytes;
+  private int pageHeapBytes;
 
   byte[] page(int address) {
     return address < MAX_PAGE_BYTES ? firstPage : pages[address >>> OFFSET_BITS];
@@ -64,6 +68,17 @@ final class RecordPages {
   int prefetchEnd() {
     byte[] page = pages[tail];
     return end < page.length ? page[end] : 0;
+  }
+
+  /** The heap that it takes, with its dead and free bytes. */
+  int heapBytes() {
+    return OBJECT_BYTES
+        + (int) HeapTally.arrayBytes((long) HeapTally.REFERENCE_BYTES * pages.length)
+        + pageHeapBytes;
+  }
+
+  private static int heapBytesOf(byte[] page) {
+    return page.length == 0 ? 0 : (int) HeapTally.arrayBytes(page.length);
   }
 
   int liveBytes() {
@@ -158,6 +173,7 @@ final class RecordPages {
     if (pages[number].length >= FULL_BYTES) {
       pool.release(pages[number]);
     }
+    pageHeapBytes += heapBytesOf(page) - heapBytesOf(pages[number]);
     pages[number] = page;
     firstPage = pages[0];
   }

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -20,6 +21,9 @@ final class SharedKeyspaceState {
   final Tombstones tombstones = new Tombstones();
   final UndoRecord undo = new UndoRecord(this);
 
+  /** The heap of the tables of all databases; see {@link TableHeap}. */
+  final HeapTally heap = new HeapTally();
+
   /**
    * The keyspaces that have allocated their per-slot arrays; all others are empty. Its content and
    * order differ between replicas, so use it only for sums and the like.
@@ -39,6 +43,7 @@ final class SharedKeyspaceState {
   boolean countsPackedSizes;
   boolean exactWatch;
   boolean hasUnpagedKeys;
+  boolean holdsLongKeys;
   boolean writing;
   long now;
   long replicatedTime;

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 
 /**
@@ -11,6 +12,8 @@ import java.util.Arrays;
  */
 final class SizeCounts {
   static final int[] NO_CLASSES = {};
+
+  private static final int PAIR_BYTES = 2 * Integer.BYTES;
 
   private final long[] totals = new long[SizeClass.LOCAL_COUNT];
 
@@ -40,6 +43,7 @@ final class SizeCounts {
     }
     if (unused == pairs.length) {
       table.otherSizeClasses = Arrays.copyOf(pairs, pairs.length + 2);
+      table.heap.add(pairs.length == 0 ? HeapTally.arrayBytes(PAIR_BYTES) : PAIR_BYTES);
     }
     table.otherSizeClasses[unused] = sizeClass;
     return unused;

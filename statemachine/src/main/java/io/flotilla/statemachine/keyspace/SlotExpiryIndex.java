@@ -18,6 +18,9 @@ final class SlotExpiryIndex {
 
   /** The heap of one slot. */
   static final class SlotHeap implements Expirable {
+    /** This object, its smallest heap, and its place among the slots. */
+    private static final int HEAP_BYTES = 88;
+
     final ExpiryHeap<KeyRange> heap = new ExpiryHeap<>();
 
     /** The number of keys with a due time. */
@@ -79,6 +82,7 @@ final class SlotExpiryIndex {
     }
     if (table.expiry == null) {
       table.expiry = new SlotHeap();
+      table.heap.add(SlotHeap.HEAP_BYTES);
     }
     SlotHeap slot = table.expiry;
     KeyRange range = entry.range;

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.keyspace;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +35,11 @@ final class SlotTable {
    */
   static final int MAX_DEPTH = 24;
 
+  /** This object, its {@link TableHeap}, and the smallest directory. */
+  private static final int OBJECT_BYTES = 112;
+
   final int slot;
+  final TableHeap heap;
   private KeyRange[] directory;
   private int depth;
   int size;
@@ -54,9 +59,11 @@ final class SlotTable {
   SlotExpiryIndex.@Nullable SlotHeap expiry;
 
   /** Creates an empty table that no walk up to this number needs to visit. */
-  SlotTable(int slot, int lastWalk) {
+  SlotTable(int slot, int lastWalk, HeapTally totalHeap) {
     this.slot = slot;
-    this.directory = new KeyRange[] {new KeyRange(0, 0, lastWalk)};
+    this.heap = new TableHeap(totalHeap);
+    this.directory = new KeyRange[] {new KeyRange(0, 0, lastWalk, heap)};
+    heap.add(OBJECT_BYTES);
   }
 
   KeyRange rangeOf(long hash) {
@@ -75,11 +82,12 @@ final class SlotTable {
         wider[2 * i] = directory[i];
         wider[2 * i + 1] = directory[i];
       }
+      heap.add((long) HeapTally.REFERENCE_BYTES * directory.length);
       directory = wider;
       depth++;
     }
     KeyRange left = range.withPrefix(range.depth + 1, 2 * range.prefix, lastWalk);
-    KeyRange right = new KeyRange(range.depth + 1, 2 * range.prefix + 1, lastWalk);
+    KeyRange right = new KeyRange(range.depth + 1, 2 * range.prefix + 1, lastWalk, heap);
     left.moveTail(range.middle(), right, pool);
     retire(range);
     for (KeyRange half : List.of(left, right)) {
@@ -109,6 +117,7 @@ final class SlotTable {
     KeyRange right = one.prefix < other.prefix ? other : one;
     KeyRange whole = left.withPrefix(left.depth - 1, left.prefix >>> 1, lastWalk);
     right.moveTail(0, whole, pool);
+    right.discard();
     retire(left);
     retire(right);
     install(whole);

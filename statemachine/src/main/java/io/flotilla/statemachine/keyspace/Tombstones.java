@@ -2,6 +2,7 @@ package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.bytes.ByteSink;
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Arrays;
 import java.util.Map;
 import java.util.TreeMap;
@@ -40,6 +41,7 @@ public final class Tombstones {
 
   private long @Nullable [] savedIncompleteUntil;
   private boolean saving;
+  private long heapBytes;
 
   Tombstones() {
     Arrays.fill(buckets, EMPTY);
@@ -60,7 +62,7 @@ public final class Tombstones {
     }
     if (at == bucket.length) {
       bucket = Arrays.copyOf(bucket, at + 2);
-      buckets[bucketOf(id)] = bucket;
+      replace(bucketOf(id), bucket);
     } else if (!precedes(version, id, bucket, at)) {
       return;
     }
@@ -70,6 +72,20 @@ public final class Tombstones {
     }
     bucket[at] = version;
     bucket[at + 1] = id;
+  }
+
+  private void replace(int index, long[] bucket) {
+    heapBytes += heapBytesOf(bucket) - heapBytesOf(buckets[index]);
+    buckets[index] = bucket;
+  }
+
+  private static long heapBytesOf(long[] bucket) {
+    return bucket.length == 0 ? 0 : HeapTally.arrayBytes((long) Long.BYTES * bucket.length);
+  }
+
+  /** The heap that the buckets take. */
+  long heapBytes() {
+    return heapBytes;
   }
 
   /** Records that any key of the database may have existed up to this version. */
@@ -86,7 +102,7 @@ public final class Tombstones {
   }
 
   void rollBack() {
-    savedBuckets.forEach((index, bucket) -> buckets[index] = bucket);
+    savedBuckets.forEach(this::replace);
     if (savedIncompleteUntil != null) {
       System.arraycopy(savedIncompleteUntil, 0, incompleteUntil, 0, incompleteUntil.length);
     }

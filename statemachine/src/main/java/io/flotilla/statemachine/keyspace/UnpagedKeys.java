@@ -37,17 +37,21 @@ final class UnpagedKeys {
 
   /** Moves the strings to pages. Consecutive keys that share an array also share its pages. */
   @SuppressWarnings("ReferenceEquality") // comparing the content would cost as much as the copy
-  void moveToPages(Function<byte[], @Nullable UnpackedKey> lookup) {
+  void moveToPages(Function<byte[], @Nullable KeyEntry> lookup) {
     byte[] array = null;
     PagedBytes pages = null;
     for (byte[] key = keys.pollFirst(); key != null; key = keys.pollFirst()) {
-      UnpackedKey stored = lookup.apply(key); // absent if its slot was cleared
-      if (stored != null && stored.value() instanceof StringValue string && string.needsPages()) {
+      KeyEntry entry = lookup.apply(key); // absent if its slot was cleared
+      UnpackedKey stored = entry == null ? null : entry.unpacked();
+      if (entry != null
+          && stored != null
+          && stored.value() instanceof StringValue string
+          && string.needsPages()) {
         if (pages == null || string.bytes() != array) {
           array = string.bytes();
           pages = PagedBytes.copyOf(array, array.length);
         }
-        stored.value(StringValue.of(pages));
+        stored.value(StringValue.of(pages), entry.range.heap);
       }
     }
   }

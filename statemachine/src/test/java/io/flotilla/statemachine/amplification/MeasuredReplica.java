@@ -110,10 +110,13 @@ final class MeasuredReplica implements StateMachineObserver {
         new LogEntry.Own(NOW_MILLIS, List.of(new LogEntry.SlotRange(0, HashSlot.COUNT - 1, 1))));
     replica.apply(new LogEntry.OpenSender(NOW_MILLIS, NODE, 1));
     commands.forEach(replica::load);
-    replica.apply(
-        new LogEntry.Settle(
-            NOW_MILLIS, 1, Map.of(ClusterSettings.COMMAND_MAX_STEPS.name(), "" + maxSteps)));
+    replica.configure(1, ClusterSettings.COMMAND_MAX_STEPS.name(), "" + maxSteps);
     return replica;
+  }
+
+  /** Replaces the settings with this one, at a version above the last. */
+  void configure(long version, String setting, String value) {
+    apply(new LogEntry.Settle(NOW_MILLIS, version, Map.of(setting, value)));
   }
 
   /** A replica that starts from this snapshot. */
@@ -127,7 +130,19 @@ final class MeasuredReplica implements StateMachineObserver {
     return replica;
   }
 
-  private void load(List<String> command) {
+  ShardStateMachine machine() {
+    return machine;
+  }
+
+  /** Applies one command as an entry, without measuring it. */
+  Reply call(List<String> command, EntryBudget budget) {
+    Reply reply = apply(batch(List.of(single(command)), budget))[0];
+    machine.effects().release();
+    return reply;
+  }
+
+  /** Applies a command that must succeed, without a budget. */
+  void load(List<String> command) {
     if (command.getFirst().equals("FUNCTION")) {
       apply(
           new LogEntry.Libraries(

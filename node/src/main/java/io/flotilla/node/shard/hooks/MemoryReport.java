@@ -11,7 +11,7 @@ import java.util.Map;
  * @param ceilingBytes the live size at which entries may add no data at all
  * @param uncountedBytes estimated live memory other than the counted data
  * @param rejectsWrites whether too much of the heap remains in use after garbage collections
- * @param shardBytes the counted size of each of its replicas
+ * @param shardBytes the {@linkplain ShardSize#heapBytes heap} of each of its replicas
  */
 public record MemoryReport(
     long heapBytes,

@@ -1,9 +1,24 @@
 package io.flotilla.node.shard.hooks;
 
+import io.flotilla.node.heap.HeapSize;
+
 /** A replica's memory usage as of its last applied entry. Thread-safe. */
 public interface ShardSize {
-  /** The bytes counted by its state machine, or 0 while it loads a snapshot. */
+  /** The bytes that MEMORY USAGE reports for its keys, or 0 while it loads a snapshot. */
   long bytes();
+
+  /**
+   * The most heap that those keys take, now and after a load, on a node with regions of this size.
+   * Writes are admitted by it.
+   */
+  default long heapBytes(long regionBytes) {
+    return bytes();
+  }
+
+  /** The same on this node. */
+  default long heapBytes() {
+    return heapBytes(HeapSize.REGION_BYTES);
+  }
 
   /** The data that open transactions will add. Only the replica that evaluated them knows it. */
   default long reservedBytes() {

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.modules.bloom;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.MurmurHash2;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -36,6 +37,9 @@ public final class BloomFilter extends Sketch {
     PRESENT,
     FULL
   }
+
+  /** What the footprint omits of a layer: its shape, and its places in two lists. */
+  private static final long LAYER_OBJECT_BYTES = 128;
 
   final boolean scaling;
   final long expansion;
@@ -125,6 +129,11 @@ public final class BloomFilter extends Sketch {
       left -= last.capacity();
     }
     return growth;
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(footprint() + LAYER_OBJECT_BYTES * layers.size());
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.modules.json;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
 import io.flotilla.statemachine.datatypes.ModuleType;
@@ -13,6 +14,8 @@ import org.jspecify.annotations.Nullable;
 
 /** The value of a JSON key: a reference to an immutable document. */
 public final class JsonValue implements ModuleValue {
+  private static final int OBJECT_BYTES = 24;
+
   /** This object, the root's node and an array header. */
   private static final int OVERHEAD_BYTES = 56;
 
@@ -76,6 +79,12 @@ public final class JsonValue implements ModuleValue {
   @Override
   public long weight() {
     return 1 + root.size() / ELEMENT_BYTES;
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    root.tallyHeap(tally);
   }
 
   @Override

@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.modules.sketch;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.datatypes.Checkpoint;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
@@ -106,6 +107,12 @@ public abstract class Sketch implements ModuleValue {
       bytes += HEADER_BYTES + usedBytes(table);
     }
     return bytes;
+  }
+
+  /** Pages have no padding. */
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(footprint());
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.flotilla.statemachine.modules.topk;
 import static io.flotilla.statemachine.modules.sketch.SketchType.require;
 
 import io.flotilla.statemachine.bytes.ByteSource;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import io.flotilla.statemachine.command.Meter;
 import io.flotilla.statemachine.datatypes.ElementChunks;
 import io.flotilla.statemachine.datatypes.ElementVisitor;
@@ -40,6 +41,7 @@ final class ItemHeap {
   private Entry[] entries;
   private boolean shared;
   private long itemBytes;
+  private RegionPadding itemPadding = RegionPadding.NONE;
 
   /** The bytes of all entries that were replaced, which a capture may still refer to. */
   private long replacedBytes;
@@ -49,6 +51,9 @@ final class ItemHeap {
     this(entries, Arrays.stream(entries).mapToLong(entry -> entry.item.length).sum());
     for (int i = entries.length / 2; i >= 0; i--) {
       siftDown(i);
+    }
+    for (Entry entry : entries) {
+      itemPadding = itemPadding.plusArray(entry.item.length, 1);
     }
   }
 
@@ -65,6 +70,7 @@ final class ItemHeap {
 
   ItemHeap copy() {
     ItemHeap copy = new ItemHeap(entries, itemBytes);
+    copy.itemPadding = itemPadding;
     copy.shared = true;
     shared = true;
     return copy;
@@ -80,6 +86,10 @@ final class ItemHeap {
 
   long itemBytes() {
     return itemBytes;
+  }
+
+  RegionPadding itemPadding() {
+    return itemPadding;
   }
 
   /** The heap size without the items. */
@@ -121,6 +131,8 @@ final class ItemHeap {
       shared = false;
     }
     itemBytes += entry.item.length - entries[index].item.length;
+    itemPadding =
+        itemPadding.plusArray(entry.item.length, 1).plusArray(entries[index].item.length, -1);
     replacedBytes += ENTRY_OVERHEAD_BYTES + entries[index].item.length;
     int at = index;
     while (at > 0 && entries[(at - 1) / 2].count > entry.count) {

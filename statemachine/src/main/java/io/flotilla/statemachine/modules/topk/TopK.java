@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.modules.topk;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.MurmurHash2;
 import io.flotilla.statemachine.command.DeterministicRandom;
 import io.flotilla.statemachine.command.Meter;
@@ -159,6 +160,11 @@ public final class TopK extends Sketch {
   @Override
   public long bytesUpTo(long limit) {
     return limitedBytes(super.bytesUpTo(limit), heap.size(), heap.itemBytes());
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(footprint(), heap.itemPadding());
   }
 
   @Override

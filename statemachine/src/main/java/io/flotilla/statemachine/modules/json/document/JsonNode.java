@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.modules.json.document;
 
+import io.flotilla.statemachine.bytes.HeapTally;
+
 /**
  * An immutable JSON value.
  *
@@ -25,6 +27,9 @@ public sealed interface JsonNode permits PackedNode, LargeNode {
 
   /** The estimated heap size, without the objects that hold a root. */
   long footprint();
+
+  /** Adds the heap that it takes. This is the one number that depends on the shape of a tree. */
+  void tallyHeap(HeapTally tally);
 
   /** Iterates over a container, starting at this position. */
   MemberCursor members(int from);

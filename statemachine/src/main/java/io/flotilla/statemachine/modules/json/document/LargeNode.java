@@ -1,5 +1,6 @@
 package io.flotilla.statemachine.modules.json.document;
 
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -9,6 +10,7 @@ final class LargeNode implements JsonNode {
   private static final int SEEK_STEPS = 200;
 
   private static final int OVERHEAD_BYTES = 64;
+  private static final int OBJECT_BYTES = 16;
 
   final MemberTree members;
 
@@ -61,6 +63,15 @@ final class LargeNode implements JsonNode {
   @Override
   public long footprint() {
     return OVERHEAD_BYTES + members.footprint() + (index == null ? 0 : index.footprint());
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    members.tallyHeap(tally);
+    if (index != null) {
+      index.tallyHeap(tally);
+    }
   }
 
   @Override

@@ -1,5 +1,7 @@
 package io.flotilla.statemachine.modules.json.document;
 
+import io.flotilla.statemachine.bytes.HeapTally;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import java.util.List;
 
 /**
@@ -21,9 +23,14 @@ sealed interface MemberTree {
   /** The part of the heap size that the content determines, so without runs and branches. */
   long footprint();
 
+  /** See {@link JsonNode#tallyHeap}. */
+  void tallyHeap(HeapTally tally);
+
   /** A leaf of packed members, from one offset of an array to another. */
   @SuppressWarnings("ArrayRecordComponent") // never compared
   record Run(byte[] bytes, int from, int to, int count, long textLength) implements MemberTree {
+    private static final int OBJECT_BYTES = 32;
+
     @Override
     public long size() {
       return (long) to - from;
@@ -33,11 +40,20 @@ sealed interface MemberTree {
     public long footprint() {
       return size();
     }
+
+    @Override
+    public void tallyHeap(HeapTally tally) {
+      tally.add(OBJECT_BYTES);
+      tally.addArray(bytes.length);
+    }
   }
 
   /** A leaf of one member of more than {@link Packing#MAX_PACKED_BYTES}, which is never copied. */
   record Single(Member member) implements MemberTree {
     private static final int OVERHEAD_BYTES = 112;
+
+    /** This object and its member. */
+    private static final int OBJECT_BYTES = 32;
 
     @Override
     public int count() {
@@ -59,23 +75,53 @@ sealed interface MemberTree {
       PackedNode name = member.name();
       return OVERHEAD_BYTES + (name == null ? 0 : name.size()) + member.value().footprint();
     }
+
+    @Override
+    public void tallyHeap(HeapTally tally) {
+      tally.add(OBJECT_BYTES);
+      PackedNode name = member.name();
+      if (name != null) {
+        name.tallyHeap(tally);
+      }
+      member.value().tallyHeap(tally);
+    }
   }
 
   /** An inner node, with the totals of its children, none of which is empty. */
-  record Branch(List<MemberTree> children, int count, long size, long textLength, long footprint)
+  record Branch(
+      List<MemberTree> children,
+      int count,
+      long size,
+      long textLength,
+      long footprint,
+      long heapBytes,
+      RegionPadding padding)
       implements MemberTree {
+    /** This object and its list. */
+    private static final int OBJECT_BYTES = 72;
+
     static Branch of(List<MemberTree> children) {
       int count = 0;
       long size = 0;
       long textLength = 0;
       long footprint = 0;
+      HeapTally heap = new HeapTally();
+      heap.add(OBJECT_BYTES);
+      heap.addArray((long) HeapTally.REFERENCE_BYTES * children.size());
       for (MemberTree child : children) {
         count += child.count();
         size += child.size();
         textLength += child.textLength();
         footprint += child.footprint();
+        child.tallyHeap(heap);
       }
-      return new Branch(List.copyOf(children), count, size, textLength, footprint);
+      return new Branch(
+          List.copyOf(children), count, size, textLength, footprint, heap.bytes(), heap.padding());
+    }
+
+    @Override
+    public void tallyHeap(HeapTally tally) {
+      tally.add(heapBytes, padding);
     }
   }
 }

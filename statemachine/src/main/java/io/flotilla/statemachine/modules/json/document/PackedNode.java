@@ -1,12 +1,15 @@
 package io.flotilla.statemachine.modules.json.document;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HeapTally;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /** A scalar or a small container: a view of its {@linkplain Packing packed} bytes. */
 public final class PackedNode implements JsonNode {
+  private static final int OBJECT_BYTES = 16;
+
   /** {@code null}. */
   public static final PackedNode NULL = scalar(JsonKind.NULL, "");
 
@@ -76,6 +79,12 @@ public final class PackedNode implements JsonNode {
   @Override
   public long footprint() {
     return size();
+  }
+
+  @Override
+  public void tallyHeap(HeapTally tally) {
+    tally.add(OBJECT_BYTES);
+    tally.addArray(bytes.length);
   }
 
   @Override
