@@ -26,7 +26,7 @@ public record Case(
   public static final String TAG = "{a}";
 
   /** A key that does not exist yet. Each repetition of a command has its own. */
-  static final String NEW_KEY = TAG + "new";
+  public static final String NEW_KEY = TAG + "new";
 
   /** Repetitions of a large command stop at this many huge elements. */
   private static final int MAX_HUGE_ELEMENTS = 8;
