@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -31,6 +32,7 @@ final class RestartMemoryTest {
   private static final int SHARDS = 4;
   private static final int PEAK_BYTES = 44 << 20;
   private static final String HEAP = "-Xmx176m";
+  private static final Pattern NEEDED_HEAP = Pattern.compile("Raise -Xmx to about (\\d+m)");
 
   @TempDir private Path directory = Path.of("");
 
@@ -69,7 +71,7 @@ final class RestartMemoryTest {
   }
 
   @Test
-  void nodeThatIsTooSmallStaysUpAndReportsIt() throws IOException {
+  void nodeThatIsTooSmallStaysUpAndNamesTheHeapThatItNeeds() throws IOException {
     try (UpCluster cluster = start(1, "-Xmx512m")) {
       List<String> keys = new ArrayList<>();
       for (String tag : tags(cluster)) {
@@ -80,10 +82,13 @@ final class RestartMemoryTest {
       setHeap(cluster, HEAP);
       cluster.run("up", "--timeout=5s");
       await().until(() -> cluster.run("status").output().contains("(-Xmx) is too small for shard"));
-      assertThat(cluster.log(0)).contains("Raise -Xmx").doesNotContain("OutOfMemoryError");
+      await().until(() -> NEEDED_HEAP.matcher(cluster.log(0)).find());
+      assertThat(cluster.log(0)).doesNotContain("OutOfMemoryError");
       cluster.succeed("down");
 
-      setHeap(cluster, "-Xmx512m");
+      setHeap(
+          cluster,
+          "-Xmx" + NEEDED_HEAP.matcher(cluster.log(0)).results().toList().getLast().group(1));
       cluster.start();
       awaitKeys(cluster, 0, keys, 1 << 16);
     }

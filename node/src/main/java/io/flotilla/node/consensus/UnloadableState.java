@@ -11,6 +11,11 @@ public interface UnloadableState {
   /** Its counted size. Thread-safe. */
   long bytes();
 
+  /** The memory that the last restore had filled when it ended. Called on the loop. */
+  default long restoredBytes() {
+    return bytes();
+  }
+
   /** The most memory that applying this entry next can take. Called on the loop. */
   long maxApplyBytes(ByteBuffer entry);
 

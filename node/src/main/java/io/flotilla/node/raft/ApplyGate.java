@@ -53,6 +53,12 @@ final class ApplyGate implements ReplayTurns.Member {
   /** The heap is checked whenever this much of a snapshot has been read. */
   private static final int CHECK_BYTES = 256 << 10;
 
+  /** A shorter part of a snapshot says little about the heap that the rest takes. */
+  private static final int MIN_SAMPLE_BYTES = 8 << 20;
+
+  /** The heap for each byte of such a snapshot, which covers padding and most short keys. */
+  private static final int ASSUMED_EXPANSION = 2;
+
   /** A committed entry; {@code data} is null if it needs no memory. */
   private record Held(@Nullable ByteBuffer data, Runnable apply) {}
 
@@ -160,10 +166,11 @@ final class ApplyGate implements ReplayTurns.Member {
     if (ticket.lacksMemory() && !reportedLack) {
       log.error(
           "the heap is too small for this node's replicas, so one stores its log without applying"
-              + " it: group={} index={}. Raise -Xmx; see"
+              + " it: group={} index={}. Raise -Xmx to about {}m; see"
               + " docs/troubleshooting.md#the-heap-is-too-small",
           replica.group(),
-          appliedIndex());
+          appliedIndex(),
+          ticket.neededHeapBytes() >> 20);
     }
     reportedLack = ticket.lacksMemory();
   }
@@ -206,12 +213,20 @@ final class ApplyGate implements ReplayTurns.Member {
           "a snapshot does not fit beside the other replicas, loading it later: group={} index={}",
           replica.group(),
           position.index());
+      ticket.expect(loadedBytes(fileBytes, fileBytes - SnapshotFiles.unreadBytes(snapshot)));
       drop(position, fileBytes);
       loadNanos = System.nanoTime() + loadDelayNanos;
       loadDelayNanos = Math.min(2 * loadDelayNanos, MAX_LOAD_DELAY.toNanos());
     } finally {
       ticket.end();
     }
+  }
+
+  /** Estimates the heap of a whole snapshot from the part that a failed load has read. */
+  private long loadedBytes(long fileBytes, long readBytes) {
+    return readBytes < MIN_SAMPLE_BYTES
+        ? ASSUMED_EXPANSION * fileBytes
+        : Math.max(fileBytes, (long) ((double) state.restoredBytes() * fileBytes / readBytes));
   }
 
   private static final class HeapFullException extends IOException {
@@ -277,6 +292,7 @@ final class ApplyGate implements ReplayTurns.Member {
           replica.group(),
           position.index(),
           state.bytes());
+      ticket.expect(state.bytes());
       drop(position, state.bytes());
     }
     unloading = false;

@@ -45,6 +45,9 @@ final class ReplayTurns {
   /** Freeing less than this fraction of the heap does not help. */
   private static final int NEGLIGIBLE_FRACTION = 128;
 
+  /** What a node and its logs need beside the data. */
+  private static final long NODE_BYTES = 96 << 20;
+
   /** A replica. Its methods are called under the lock, on any thread. */
   interface Member {
     /** The counted size of its state; 0 while that is on disk. */
@@ -110,6 +113,7 @@ final class ReplayTurns {
   final class Ticket {
     private final Member member;
     private long ownPlannedBytes;
+    private long expectedBytes;
     private boolean loading;
     private boolean waiting;
     private long waitNanos;
@@ -167,6 +171,29 @@ final class ReplayTurns {
       synchronized (ReplayTurns.this) {
         waiting = false;
         lacksMemory = false;
+        expectedBytes = 0;
+      }
+    }
+
+    /** Records the size that its state on disk will have once it is loaded. */
+    void expect(long bytes) {
+      synchronized (ReplayTurns.this) {
+        expectedBytes = bytes;
+      }
+    }
+
+    /**
+     * Estimates a heap in which all replicas of the node fit. What their logs will add is unknown,
+     * so it is at least a third more than the present one.
+     */
+    long neededHeapBytes() {
+      synchronized (ReplayTurns.this) {
+        long dataBytes =
+            tickets.stream()
+                .mapToLong(each -> Math.max(each.member.bytes(), each.expectedBytes))
+                .sum();
+        long bytes = Math.max(dataBytes + NODE_BYTES, heap.heapBytes());
+        return bytes + bytes / 3;
       }
     }
 

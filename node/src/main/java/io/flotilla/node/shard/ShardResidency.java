@@ -1,6 +1,7 @@
 package io.flotilla.node.shard;
 
 import io.flotilla.node.consensus.UnloadableState;
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.log.BatchItem;
@@ -41,6 +42,11 @@ final class ShardResidency implements UnloadableState {
   @Override
   public long bytes() {
     return shard.size().heapBytes() + shard.chunkSender.heldBytes();
+  }
+
+  @Override
+  public long restoredBytes() {
+    return machine.restoredHeap().bytes(HeapSize.REGION_BYTES);
   }
 
   @Override
