@@ -219,6 +219,7 @@ public final class Keyspace {
   void forgetLookups() {
     prefetcher = new KeyPrefetcher(0);
     locate(new byte[0]);
+    stats.forgetLookup();
   }
 
   // ---------------------------------------------------------------- reading

@@ -114,6 +114,11 @@ public final class KeyspaceStats {
     return inReadCommand && key != counted;
   }
 
+  /** Drops the key of the last lookup. */
+  void forgetLookup() {
+    counted = null;
+  }
+
   void countLookup(byte[] key, boolean found, boolean logged) {
     counted = key;
     if (!logged || countsLogged) {

@@ -27,6 +27,9 @@ final class FillingReplica {
   /** The short keys of the last lookups. */
   private static final long TOLERATED_BYTES = 1 << 10;
 
+  /** A load can leave more free space in pages than the history did (decision 0055). */
+  private static final int LOAD_SLACK_FRACTION = 64;
+
   private final MeasuredReplica replica = empty();
   private final long initialBytes = replica.machine().bytes();
   private long limitBytes;
@@ -110,7 +113,8 @@ final class FillingReplica {
     List<String> violations = violations();
     ShardStateMachine restarted = MeasuredReplica.restoring(SCOPE, replica.snapshot()).machine();
     compare("after a restart", restarted, layoutBytes(restarted), violations);
-    compare("after a restart, by the earlier bound", restarted, boundBytes(), violations);
+    long earlierBytes = boundBytes() + boundBytes() / LOAD_SLACK_FRACTION;
+    compare("after a restart, by the earlier bound", restarted, earlierBytes, violations);
     return violations;
   }
 

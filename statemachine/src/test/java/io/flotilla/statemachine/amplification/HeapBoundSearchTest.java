@@ -58,7 +58,7 @@ final class HeapBoundSearchTest {
     List<String> neverRefused = new ArrayList<>();
     for (String command : WRITES.stream().filter(ONLY.asPredicate()).toList()) {
       RepeatedForm costliest =
-          cases.get(command).stream()
+          cases.getOrDefault(command, List.of()).stream()
               .map(this::probe)
               .max(Comparator.comparingDouble(RepeatedForm::heapPerCountedByte))
               .orElseThrow();
