@@ -252,6 +252,7 @@ final class LoadClients implements Closeable {
         }
         case "$long" -> Case.TAG + value;
         case "$value" -> value;
+        case "$pattern" -> "~" + value;
         case "$eighth" -> eighth;
         case "$source" -> "return #'" + value + "' + " + uniqueKeys.incrementAndGet();
         case "$library" -> library;

@@ -15,6 +15,7 @@ import java.util.List;
  *   $long      a key on the first shard, whose name has the load's size
  *   $value     a value of the load's size
  *   $eighth    a value of an eighth of that
+ *   $pattern   an ACL key pattern of the load's size
  *   $source    a script of the load's size that no request has sent yet
  *   $library   a function library of up to that size, with much code
  *   $echo, $copy, $hold    the scripts below
@@ -54,6 +55,7 @@ enum Workload {
   NAMES(Sizes.NAME, "", "CLIENT SETNAME $value; CLIENT SETINFO lib-name $value", "", "CLIENT LIST"),
   NEW_SCRIPTS(Sizes.SCRIPT, "", "EVAL $source 1 $key"),
   LIBRARIES(Sizes.SCRIPT, "", "FUNCTION LOAD REPLACE $library"),
+  USERS(Sizes.RULES, "", "ACL SETUSER $new $pattern"),
   LOGGED(
       Sizes.SMALL,
       "CONFIG SET commandlog-request-larger-than 1 commandlog-large-request-max-len 1000000"
@@ -84,6 +86,7 @@ enum Workload {
   /** The largest size of a load. */
   enum Sizes {
     NAME(4 << 10),
+    RULES(60 << 10),
     SCRIPT(256 << 10),
     SMALL(1 << 20),
     ANY(Integer.MAX_VALUE);

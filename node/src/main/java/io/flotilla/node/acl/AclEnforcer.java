@@ -185,11 +185,10 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
         || !account.acceptsPassword(password)) {
       return null;
     }
+    long creationVersion = account.creationVersion();
     return () -> {
       AclUser now = users.users().get(user);
-      return now != null && now.creationVersion() == account.creationVersion()
-          ? now.permissions()
-          : null;
+      return now != null && now.creationVersion() == creationVersion ? now.permissions() : null;
     };
   }
 

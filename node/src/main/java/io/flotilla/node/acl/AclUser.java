@@ -1,6 +1,8 @@
 package io.flotilla.node.acl;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.clusterwide.MetadataMemory;
+import io.flotilla.node.heap.SharedPermissions;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.acl.Selector;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -30,6 +32,15 @@ record AclUser(
   /** The default user before any modification. */
   static final AclUser DEFAULT = new AclUser(true, true, List.of(), true, Permissions.ALL, 0);
 
+  /** The objects and flags of a user, stored and parsed, and its entries in maps. */
+  private static final int BYTES = 1024;
+
+  /** A hash as a string, and in the copies of the stored form. */
+  private static final int HASH_BYTES = 112 + 66 * MetadataMemory.STORED_COPIES;
+
+  /** So that a password can be rotated on a full heap. */
+  private static final int MIN_COUNTED_HASHES = 2;
+
   /** Returns a disabled user with no permissions. */
   static AclUser newUser(String name) {
     return new AclUser(
@@ -49,7 +60,7 @@ record AclUser(
             .map(token -> token.substring(1))
             .toList(),
         tokens.contains("sanitize-payload"),
-        Permissions.parse(text.substring(end + 1)),
+        SharedPermissions.parse(text.substring(end + 1)),
         tokens.getFirst().matches("[0-9]{1,18}") ? Long.parseLong(tokens.getFirst()) : -1);
   }
 
@@ -61,6 +72,14 @@ record AclUser(
     return ByteString.copyFrom(
         creationVersion + " " + authRules() + "\n" + permissions.text(),
         StandardCharsets.ISO_8859_1);
+  }
+
+  /** An upper bound on the heap of all its forms on one node. It does not depend on the flags. */
+  long heapBytes() {
+    return BYTES
+        + (long) HASH_BYTES * Math.max(MIN_COUNTED_HASHES, hashes.size())
+        + (long) MetadataMemory.STORED_COPIES * (name().length() + permissions.text().length())
+        + permissions.heapBytes();
   }
 
   AclUser withCreationVersion(long version) {

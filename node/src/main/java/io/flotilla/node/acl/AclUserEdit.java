@@ -5,7 +5,9 @@ import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.acl.Selector;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.MetadataLimits;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Locale;
@@ -17,9 +19,15 @@ import java.util.function.Predicate;
  * none.
  */
 final class AclUserEdit {
+  /** Parsing takes 40 times the text. Rules can be somewhat longer than their stored form. */
+  private static final int MAX_RULE_BYTES = 2 * MetadataLimits.MAX_VALUE_BYTES;
+
+  private static final int HASH_RULE_BYTES = 66;
+
   private final Predicate<String> isCommand;
   private final Set<String> hashes = new LinkedHashSet<>();
   private final List<Selector> selectors = new ArrayList<>();
+  private final Set<String> furtherSelectors = new HashSet<>();
   private final DatabaseRules databases = new DatabaseRules();
   private boolean enabled;
   private boolean noPassword;
@@ -39,7 +47,13 @@ final class AclUserEdit {
     }
     AclUserEdit edit = new AclUserEdit(isCommand);
     edit.copyFrom(before);
+    long bytes = 0;
     for (String rule : joinSelectors(args)) {
+      bytes += rule.startsWith(">") || rule.startsWith("<") ? HASH_RULE_BYTES : rule.length();
+      if (bytes > MAX_RULE_BYTES) {
+        throw new CommandException(
+            "ERR a user's rules may have at most " + MetadataLimits.MAX_VALUE_BYTES + " bytes");
+      }
       try {
         edit.applyRule(rule);
       } catch (AclRuleException e) {
@@ -83,6 +97,8 @@ final class AclUserEdit {
     hashes.addAll(user.hashes());
     selectors.clear();
     selectors.addAll(Permissions.parse(user.permissions().text()).selectors());
+    furtherSelectors.clear();
+    selectors.stream().skip(1).map(Selector::toString).forEach(furtherSelectors::add);
   }
 
   private void applyRule(String rule) {
@@ -96,7 +112,10 @@ final class AclUserEdit {
         hashes.clear();
         noPassword = rule.equalsIgnoreCase("nopass");
       }
-      case "clearselectors" -> selectors.subList(1, selectors.size()).clear();
+      case "clearselectors" -> {
+        selectors.subList(1, selectors.size()).clear();
+        furtherSelectors.clear();
+      }
       case "reset" -> {
         copyFrom(AclUser.newUser(""));
         databases.apply("alldbs");
@@ -137,7 +156,7 @@ final class AclUserEdit {
    * one user list.
    */
   private void addSelector(Selector selector) {
-    if (selectors.stream().skip(1).map(Selector::toString).noneMatch(selector.toString()::equals)) {
+    if (furtherSelectors.add(selector.toString())) {
       selectors.add(selector);
     }
   }

@@ -20,12 +20,14 @@ import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -45,6 +47,9 @@ public final class ClusterUsers {
   private final AbsentNames absent;
   private final Supplier<String> nodePassword;
   private final Duration timeout;
+
+  /** Serializes changes on this node, so that waiting callers hold no parsed rules. */
+  private final ReentrantLock changeLock = new ReentrantLock(true);
 
   /**
    * Creates an editor for the cluster's users.
@@ -144,18 +149,24 @@ public final class ClusterUsers {
             .lines()
             .map(line -> RedisCliOutput.unquote(line.trim()))
             .toList();
+    Map<String, User> current = new HashMap<>();
+    cluster.metadata().getUsersList().forEach(user -> current.put(user.getName(), user));
+    long growthBytes = 0;
     for (int i = 0; i < lines.size(); i++) {
       try {
         if (!lines.get(i).isEmpty() && !lines.get(i).startsWith("#")) {
-          parseLine(List.of(lines.get(i).split("[ \t]+", -1)), users);
+          AclUser user = parseLine(List.of(lines.get(i).split("[ \t]+", -1)), users);
+          growthBytes +=
+              user.heapBytes() - heapBytes(Optional.ofNullable(current.get(user.name())));
+          cluster.memory().require(growthBytes);
         }
       } catch (CommandException e) {
         throw new CommandException(
-            decode(e.reply().text()).replaceFirst("^ERR ", "ERR line " + (i + 1) + ": "));
+            decode(e.reply().text()).replaceFirst("^(ERR|OOM) ", "ERR line " + (i + 1) + ": "));
       }
     }
     Set<String> all = new HashSet<>(users.keySet());
-    cluster.metadata().getUsersList().forEach(user -> all.add(user.getName()));
+    all.addAll(current.keySet());
     checkCount(all.size());
     MultiStepChange puts = new MultiStepChange();
     // Store the default user last, so that an interrupted import locks no client out.
@@ -179,7 +190,7 @@ public final class ClusterUsers {
     return new String(Ascii.bytes(bytes), StandardCharsets.UTF_8);
   }
 
-  private void parseLine(List<String> tokens, Map<String, AclUser> users) {
+  private AclUser parseLine(List<String> tokens, Map<String, AclUser> users) {
     if (tokens.getFirst().equalsIgnoreCase("role")) {
       throw new CommandException(
           "ERR Valkey's roles are not supported: give the role's rules to each of its users");
@@ -204,6 +215,17 @@ public final class ClusterUsers {
     if (users.put(name, user) != null) {
       throw new CommandException("ERR Duplicate user '" + name + "' found");
     }
+    return user;
+  }
+
+  private static long heapBytes(Optional<User> user) {
+    return user.map(LocalAclUsers::parseUser).map(AclUser::heapBytes).orElse(0L);
+  }
+
+  /** The heap that this change adds on each node. */
+  public static long growthBytes(PutUser put, MetadataState state) {
+    User changed = User.newBuilder().setName(put.getName()).setRules(put.getRules()).build();
+    return heapBytes(Optional.of(changed)) - heapBytes(find(state, put.getName()));
   }
 
   private static void checkCount(int users) {
@@ -216,6 +238,15 @@ public final class ClusterUsers {
   /** Returns whether the user already existed. */
   private boolean put(String name, UnaryOperator<Optional<AclUser>> edit) {
     RetryBudget budget = new RetryBudget(timeout);
+    changeLock.lock(); // callers ahead in the queue have earlier deadlines
+    try {
+      return put(name, edit, budget);
+    } finally {
+      changeLock.unlock();
+    }
+  }
+
+  private boolean put(String name, UnaryOperator<Optional<AclUser>> edit, RetryBudget budget) {
     while (!budget.remaining().isZero()) {
       MetadataState state = editor.latest(budget);
       if (state.getFeatureLevel() < FeatureLevel.ACL_USERS) {
@@ -229,13 +260,18 @@ public final class ClusterUsers {
                   Optional.of(AclUser.DEFAULT).filter(unchanged -> unchanged.name().equals(name)));
       long creationVersion = before.map(AclUser::creationVersion).orElse(state.getVersion());
       PutUser.Builder put = PutUser.newBuilder().setName(name);
-      edit.apply(before)
+      Optional<AclUser> after = edit.apply(before);
+      after
           .map(user -> user.withCreationVersion(creationVersion).serialize())
           .ifPresent(put::setRules);
       if (before.isEmpty() && !put.hasRules()) {
         return false;
       }
       checkCount(state.getUsersCount() + (before.isEmpty() ? 1 : 0));
+      cluster
+          .memory()
+          .require(
+              after.map(AclUser::heapBytes).orElse(0L) - before.map(AclUser::heapBytes).orElse(0L));
       if (editor.commit(
               MetadataEntry.newBuilder().setIfVersion(state.getVersion()).setPutUser(put).build(),
               budget,

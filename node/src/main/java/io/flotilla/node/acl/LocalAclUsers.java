@@ -41,6 +41,7 @@ public final class LocalAclUsers {
   private final Store store;
   private final Executor serialExecutor;
   private volatile Map<String, AclUser> users;
+  private volatile long heapBytes;
   private volatile long enforcedVersion;
 
   // Written by the thread that follows the metadata.
@@ -62,6 +63,11 @@ public final class LocalAclUsers {
     this.serialExecutor = serialExecutor;
     this.latestState = persisted;
     this.users = parseUsers(persisted.getUsersList(), List.of(), Map.of());
+    this.heapBytes = heapBytesOf(users);
+  }
+
+  private static long heapBytesOf(Map<String, AclUser> all) {
+    return all.values().stream().mapToLong(AclUser::heapBytes).sum();
   }
 
   /**
@@ -109,6 +115,11 @@ public final class LocalAclUsers {
     return state.getNodesList().stream().anyMatch(node -> node.getId().equals(self));
   }
 
+  /** An upper bound on the heap of all users. Thread-safe. */
+  public long heapBytes() {
+    return heapBytes;
+  }
+
   /** Returns a new map instance after every user change. Thread-safe. */
   Map<String, AclUser> users() {
     return users;
@@ -133,6 +144,7 @@ public final class LocalAclUsers {
     boolean joins = !isIn(latestState);
     if (changed) {
       users = parseUsers(state.getUsersList(), latestState.getUsersList(), users);
+      heapBytes = heapBytesOf(users);
     }
     latestState = state;
     boolean member = isIn(state);

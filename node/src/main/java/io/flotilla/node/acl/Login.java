@@ -50,6 +50,9 @@ final class Login implements SessionFeature {
       return;
     }
     session.recheck(login.permissions());
+    if (!login.isQueueChecked()) {
+      login.checkedPermissions = null; // An idle connection must not retain outdated rules.
+    }
     if (login.user(login.users.users()) == null) {
       session.closeAfterReply();
     }

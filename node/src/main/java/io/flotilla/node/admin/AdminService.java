@@ -86,6 +86,7 @@ import io.flotilla.proto.admin.VerifyRequest;
 import io.flotilla.proto.admin.VerifyResponse;
 import io.flotilla.proto.console.EventKind;
 import io.flotilla.proto.identity.FormationPlan;
+import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
@@ -552,11 +553,23 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
                   "old-level",
                   "the backup contains ACL users, which require `flotilla upgrade finalize`");
             }
-            ApplyResult unused =
-                cluster.change(ClusterUsers.keepingPasswords(entry, cluster.state().get()));
+            MetadataState state = cluster.state().get();
+            MetadataEntry change = ClusterUsers.keepingPasswords(entry, state);
+            if (change.hasPutUser()) {
+              requireMetadataMemory(ClusterUsers.growthBytes(change.getPutUser(), state));
+            }
+            ApplyResult unused = cluster.change(change);
           }
         },
         () -> enabled ? awaitUsers() : List.of());
+  }
+
+  private void requireMetadataMemory(long growthBytes) {
+    try {
+      clients.leaders().memory().require(growthBytes);
+    } catch (CommandException e) {
+      throw new AdminException(Kind.FAILED_PRECONDITION, "no-memory", e.reply().text());
+    }
   }
 
   private List<String> awaitUsers() {

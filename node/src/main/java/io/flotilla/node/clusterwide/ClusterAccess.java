@@ -9,7 +9,7 @@ import java.time.Duration;
 
 /**
  * Cluster operations used by cluster-wide commands. Thread-safe; all methods except {@link
- * #metadata} block until a response arrives.
+ * #metadata} and {@link #memory} block until a response arrives.
  */
 public interface ClusterAccess {
   /** The metadata applied on this node; empty until the node belongs to a cluster. */
@@ -21,6 +21,9 @@ public interface ClusterAccess {
    * @throws io.flotilla.node.metadata.MetadataUnavailableException if no result arrives in time
    */
   ApplyResult change(MetadataEntry entry, Duration timeout);
+
+  /** The heap that the metadata takes on this node. */
+  MetadataMemory memory();
 
   /** The function library version that the shard's leader has applied; 0 if no leader responds. */
   long librariesVersion(GroupId shard);

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.forwarding.ForwardedRequest.Kind;
 import io.flotilla.node.forwarding.Message.Outcome;
+import io.flotilla.node.heap.ShrinkingQueue;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.shard.LocalReader;
 import io.flotilla.node.shard.hooks.ConnectionListener;
@@ -13,7 +14,6 @@ import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.coordinator.CoordinatedRequest;
 import io.flotilla.statemachine.reply.Reply;
-import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -140,7 +140,7 @@ public final class ForwardingStrand extends RunOwner {
   private final Runnable sendTask = this::continueSending;
 
   /** The requests without a reply; the first ones are those of the runs in flight. */
-  private final ArrayDeque<Pending> queue = new ArrayDeque<>();
+  private final ShrinkingQueue<Pending> queue = new ShrinkingQueue<>();
 
   private final WrittenIndexes written = new WrittenIndexes();
   private final RunWindow window = new RunWindow();

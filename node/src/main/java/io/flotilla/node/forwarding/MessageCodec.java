@@ -5,13 +5,13 @@ import io.flotilla.node.forwarding.Message.Outcome;
 import io.flotilla.node.forwarding.ScriptCallReport.CommandCount;
 import io.flotilla.node.forwarding.ScriptCallReport.ErrorCount;
 import io.flotilla.node.forwarding.ScriptCallReport.Line;
+import io.flotilla.node.heap.SharedPermissions;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.shard.CommandTime;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.KeyUse;
 import io.flotilla.node.shard.hooks.ClientTrackingListener.Use;
 import io.flotilla.node.shard.readindex.OriginTerm;
 import io.flotilla.statemachine.acl.Denial;
-import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.BlockWriter;
@@ -322,13 +322,13 @@ final class MessageCodec {
     }
     List<Call> calls = new ArrayList<>(count);
     for (int i = 0; i < count; i++) {
-      calls.add(decodeCall(source, i == 0 ? Permissions.ALL : calls.getLast().item().caller()));
+      calls.add(decodeCall(source));
     }
     return new Message.Execute(
         group, attempt, client, numbers, term, blocking, maxReplyBytes, calls);
   }
 
-  private static Call decodeCall(ByteSource source, Permissions previousCaller) {
+  private static Call decodeCall(ByteSource source) {
     int flags = source.u8();
     int database = below(Databases.COUNT, source.u8());
     ClusterView.SlotRange slots =
@@ -337,7 +337,7 @@ final class MessageCodec {
             : new ClusterView.SlotRange(
                 below(HashSlot.COUNT, source.varint()), below(HashSlot.COUNT, source.varint()));
     return new Call(
-        EntryCodec.decodeWithDatabases(source, previousCaller),
+        EntryCodec.decodeWithDatabases(source, SharedPermissions::parse),
         new Scope(database, (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN),
         (flags & USES_KEYS) != 0,
         (flags & CACHED) != 0,

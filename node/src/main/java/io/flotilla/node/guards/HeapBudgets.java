@@ -234,7 +234,9 @@ final class HeapBudgets implements EntryBudgets {
         uncounted = Math.max(0, uncounted - bytes);
       }
     }
-    long belowThreshold = limit.admissibleBytes(report.thresholdBytes(), held.size()) - used;
+    long metadata = pool.reservedBytes(MemoryUse.METADATA); // the same on every node
+    long belowThreshold =
+        limit.admissibleBytes(report.thresholdBytes(), held.size()) - metadata - used;
     long aboveThreshold = report.heapBytes() - report.thresholdBytes();
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time

@@ -117,7 +117,9 @@ public final class MemoryPool {
 
   /** The size of the largest reservation that fits once all others that end soon have ended. */
   public long maxReservationBytes() {
-    return Math.max(0, maxTotalBytes() - reservedBytes(MemoryUse.SUBSCRIPTIONS));
+    long bytes = Math.max(0, maxTotalBytes() - reservedBytes(MemoryUse.SUBSCRIPTIONS));
+    // The metadata's minimum can be all of a full heap's pool, and reads must still get replies.
+    return bytes - Math.min(reservedBytes(MemoryUse.METADATA), bytes / 2);
   }
 
   /** The total that all reservations may reach with a large one. */

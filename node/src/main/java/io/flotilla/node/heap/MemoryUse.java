@@ -67,6 +67,9 @@ public enum MemoryUse {
   /** The scripts that replicas and coordinators cache. */
   SCRIPTS(Kind.CLIENT),
 
+  /** The cluster's users, function libraries and index definitions, with their parsed forms. */
+  METADATA(Kind.URGENT),
+
   /** SLOWLOG, COMMANDLOG, ACL LOG, and the lines that wait for monitors. */
   DIAGNOSTICS(Kind.CLIENT),
 

@@ -1,5 +1,6 @@
 package io.flotilla.node.rpc;
 
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.migration.MigrationRpc;
 import io.flotilla.node.placement.PlacementRpc;
 import io.flotilla.node.timing.MajorityClock;
@@ -26,11 +27,12 @@ public final class ClusterClients {
       MigrationHandler migration,
       GrpcNodeClient grpc,
       MajorityClock clock,
+      MetadataMemory memory,
       ExecutorService executor) {
     this.grpc = grpc;
     this.clock = clock;
     this.nodes = new NodeRpcClient(status, grpc, executor);
-    this.leaders = new LeaderRpcClient(status, imports, grpc, () -> context);
+    this.leaders = new LeaderRpcClient(status, imports, grpc, () -> context, memory);
     this.migration = new MigrationRpcClient(migration, grpc, nodes, leaders);
     this.transactions = new TransactionRpcClient(grpc, nodes);
     this.placement = new PlacementRpcClient(grpc, nodes, leaders);

@@ -1,6 +1,7 @@
 package io.flotilla.node.rpc;
 
 import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.metadata.MetadataRpc;
@@ -41,12 +42,15 @@ public final class LeaderRpcClient implements ClusterAccess {
   private final ImportHandler imports;
   private final GrpcNodeClient nodeClient;
   private final Supplier<@Nullable ClusterContext> joined;
+  private final MetadataMemory memory;
 
   public LeaderRpcClient(
       StatusHandler node,
       ImportHandler imports,
       GrpcNodeClient nodeClient,
-      Supplier<@Nullable ClusterContext> joined) {
+      Supplier<@Nullable ClusterContext> joined,
+      MetadataMemory memory) {
+    this.memory = memory;
     this.node = node;
     this.imports = imports;
     this.nodeClient = nodeClient;
@@ -57,6 +61,11 @@ public final class LeaderRpcClient implements ClusterAccess {
   public MetadataState metadata() {
     ClusterContext cluster = joined.get();
     return cluster == null ? MetadataState.getDefaultInstance() : cluster.state().get();
+  }
+
+  @Override
+  public MetadataMemory memory() {
+    return memory;
   }
 
   ClusterContext cluster() {

@@ -3,6 +3,7 @@ package io.flotilla.node.scripts;
 import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.shard.CompiledLibraries;
 import io.flotilla.node.work.Computation;
@@ -135,6 +136,16 @@ final class ClusterLibraries {
               + MetadataLimits.MAX_LIBRARY_BYTES
               + " bytes of code in total");
     }
+  }
+
+  /** An upper bound on the heap of the libraries that this node has applied. */
+  long heapBytes() {
+    return heapBytes(setOf(cluster.metadata()));
+  }
+
+  private static long heapBytes(LibrarySet set) {
+    long sourceBytes = set.texts().stream().mapToLong(ByteString::size).sum();
+    return set.heapBytes() + MetadataMemory.STORED_COPIES * sourceBytes;
   }
 
   /** Whether the cluster is known to be at a feature level without scripts and functions. */
@@ -279,12 +290,14 @@ final class ClusterLibraries {
       throw new CommandException(migrationRun == 0 ? fence.rejection() : MigrationFence.STALE_RUN);
     }
     Map<String, Long> versions = versions(before);
+    LibrarySet current = setOf(before);
     LibrarySet updated =
         edit.of(
-            setOf(before),
+            current,
             name ->
                 versions.containsKey(name)
                     && !Objects.equals(versions.get(name), requestedHere.get(name)));
+    cluster.memory().require(heapBytes(updated) - heapBytes(current));
     ApplyResult result =
         updated.texts().equals(texts(before))
             ? new ApplyResult.Already(before.getVersion())
@@ -318,12 +331,10 @@ final class ClusterLibraries {
   private LibrarySet setOf(MetadataState metadata) {
     Compiled last = compiled;
     if (last.version() != metadata.getLibrariesVersion()) {
-
-      LibrarySet previous = last.set();
       last =
           new Compiled(
               metadata.getLibrariesVersion(),
-              Computation.call(() -> previous.withSources(texts(metadata), CompiledLibraries::of)));
+              Computation.call(() -> CompiledLibraries.setOf(texts(metadata))));
       compiled = last;
     }
     return last.set();

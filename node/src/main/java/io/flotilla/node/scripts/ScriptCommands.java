@@ -42,6 +42,7 @@ public final class ScriptCommands implements CommandFeature {
     this.timeout = timeout;
     this.libraries = new ClusterLibraries(cluster, timeout);
     this.readOnlyScripts = new ReadOnlyScripts(libraries);
+    cluster.memory().track(libraries::heapBytes);
   }
 
   @Override

@@ -3,6 +3,7 @@ package io.flotilla.node.search;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.clusterwide.MetadataEditor.AttemptOutcome;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -29,6 +30,7 @@ final class ClusterIndexes {
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
   private final MetadataEditor editor;
+  private final MetadataMemory memory;
   private final int migrationRun;
 
   /** Serializes changes on this node, which would otherwise fail each other's compare-and-set. */
@@ -37,6 +39,7 @@ final class ClusterIndexes {
   /** Creates an instance whose changes belong to this run of a live migration, unless it is 0. */
   ClusterIndexes(ClusterAccess cluster, int migrationRun) {
     this.editor = new MetadataEditor(cluster);
+    this.memory = cluster.memory();
     this.migrationRun = migrationRun;
   }
 
@@ -86,6 +89,7 @@ final class ClusterIndexes {
       throw new CommandException(migrationRun == 0 ? fence.rejection() : MigrationFence.STALE_RUN);
     }
     indexes.validate(before.getFeatureLevel());
+    memory.require(DefinitionMemory.growth(before, indexes.all()));
     ReplaceSearchIndexes request =
         ReplaceSearchIndexes.newBuilder()
             .addAllIndexes(SearchIndexRegistry.abbreviate(indexes.all(), before))

@@ -26,14 +26,15 @@ final class IndexCatalog {
       long version,
       List<Index> indexes,
       Map<Long, IndexDefinition> definitions,
-      Map<String, Index> byName) {
+      Map<String, Index> byName,
+      long heapBytes) {
     @Nullable Index find(String nameOrAlias) {
       return byName.get(nameOrAlias);
     }
   }
 
   private final Supplier<MetadataState> metadata;
-  private volatile Contents contents = new Contents(-1, List.of(), Map.of(), Map.of());
+  private volatile Contents contents = new Contents(-1, List.of(), Map.of(), Map.of(), 0);
 
   IndexCatalog(Supplier<MetadataState> metadata) {
     this.metadata = metadata;
@@ -76,12 +77,16 @@ final class IndexCatalog {
       byName.put(index.definition().name(), index);
       index.aliases().forEach(alias -> byName.put(alias, index));
     }
-    Contents fresh = new Contents(state.getVersion(), List.copyOf(indexes), definitions, byName);
+    long heapBytes =
+        DefinitionMemory.of(
+            state.getSearchIndexesList(), state, stored -> definitions.get(stored.getId()));
+    Contents fresh =
+        new Contents(state.getVersion(), List.copyOf(indexes), definitions, byName, heapBytes);
     contents = fresh;
     return fresh;
   }
 
-  private static @Nullable IndexDefinition parse(SearchIndex stored) {
+  static @Nullable IndexDefinition parse(SearchIndex stored) {
     try {
       return IndexDefinition.parse(
           Ascii.text(stored.getName().toByteArray()),

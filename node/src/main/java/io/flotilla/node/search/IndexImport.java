@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 /** Creates the indexes of a backup. Name conflicts follow the import's policy for existing keys. */
 public final class IndexImport implements IndexLoader {
   private static final Set<String> TEMPORARY_ERRORS =
-      Set.of("TIMEOUT", "CLUSTERDOWN", "TRYAGAIN", "READONLY");
+      Set.of("TIMEOUT", "CLUSTERDOWN", "TRYAGAIN", "READONLY", "OOM");
 
   private final ClusterAccess cluster;
   private final ImportBegin options;

@@ -65,6 +65,7 @@ public final class NodeSearch implements CommandFeature {
     this.cluster = cluster;
     this.routes = routes;
     this.catalog = new IndexCatalog(cluster::metadata);
+    cluster.memory().track(() -> catalog.current().heapBytes());
     this.memory = new ResultMemory(pool);
     this.views = new HeldViews(memory, System::nanoTime);
     this.calls = new SearchCalls(self, memory, views);

@@ -61,7 +61,8 @@ final class SentinelSession implements ConnectionHandler {
   private final SentinelClients clients;
   private final SessionContext context;
   private final long createdNanos;
-  private final SentinelSubscriptions subscriptions = new SentinelSubscriptions();
+  private final ClientNames names;
+  private final SentinelSubscriptions subscriptions;
   private boolean authenticated;
   private boolean aborted;
   private Supplier<@Nullable Permissions> login = () -> Permissions.ALL;
@@ -86,6 +87,8 @@ final class SentinelSession implements ConnectionHandler {
     this.commands = commands;
     this.clients = clients;
     this.context = context;
+    this.names = new ClientNames(context.pool());
+    this.subscriptions = new SentinelSubscriptions(names);
     this.createdNanos = context.nanoTime();
     this.activeNanos = createdNanos;
     this.authenticated = password == null;
@@ -254,7 +257,7 @@ final class SentinelSession implements ConnectionHandler {
               + " RESP protocol version at the same time");
     }
     if (hello.name() != null) {
-      clientName = Ascii.text(hello.name());
+      clientName = validName("Client names", hello.name());
     }
     if (hello.protocol() != null) {
       protocol = hello.protocol();
@@ -271,8 +274,11 @@ final class SentinelSession implements ConnectionHandler {
     return Reply.OK;
   }
 
-  private static String validName(String attribute, byte[] name) {
+  private String validName(String attribute, byte[] name) {
     Reply.Error error = ClientNames.error(attribute, name);
+    if (error == null) {
+      error = names.reserve(attribute.toLowerCase(Locale.ROOT), name.length);
+    }
     if (error != null) {
       throw new CommandException(error);
     }
@@ -409,6 +415,7 @@ final class SentinelSession implements ConnectionHandler {
   @Override
   public void closed() {
     subscriptions.clear();
+    names.closed();
     clients.remove(this);
   }
 }

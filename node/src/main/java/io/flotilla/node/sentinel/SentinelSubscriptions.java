@@ -1,5 +1,6 @@
 package io.flotilla.node.sentinel;
 
+import io.flotilla.node.session.ClientNames;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Glob;
@@ -18,11 +19,19 @@ final class SentinelSubscriptions {
   /** The approximate memory of a subscription, beyond its name. */
   private static final int OVERHEAD_BYTES = 96;
 
+  /** Part of a connection's fixed memory, so that a client always learns of a failover. */
+  private static final int UNCOUNTED_BYTES = 1024;
+
   private static final Reply TOO_MANY =
       Reply.error("ERR too many subscriptions for one Sentinel client; none of these was added");
 
+  private final ClientNames reserved;
   private final Set<String> channels = new CopyOnWriteArraySet<>();
   private final Set<String> patterns = new CopyOnWriteArraySet<>();
+
+  SentinelSubscriptions(ClientNames reserved) {
+    this.reserved = reserved;
+  }
 
   boolean isEmpty() {
     return channels.isEmpty() && patterns.isEmpty();
@@ -53,7 +62,8 @@ final class SentinelSubscriptions {
             .flatMap(each -> each)
             .mapToLong(name -> name.length() + (long) OVERHEAD_BYTES)
             .sum();
-    if (bytes > MAX_BYTES) {
+    if (bytes > MAX_BYTES
+        || reserved.reserve("subscriptions", (int) bytes - UNCOUNTED_BYTES) != null) {
       return List.of(TOO_MANY);
     }
     List<Reply> replies = new ArrayList<>();

@@ -8,6 +8,7 @@ import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.admin.ClockService;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.backup.Persistence;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
@@ -360,7 +361,10 @@ public final class RunningNode implements AutoCloseable {
           new LocalImportHandler(config, self, member, views, memory, diskAdmission, table, heap);
       LocalMigrationHandler migration =
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
-      rpc = new ClusterClients(status, imports, migration, nodeClient, clock, calls);
+      MetadataMemory metadataMemory = new MetadataMemory(heap.pool());
+      metadataMemory.track(users::heapBytes);
+      rpc =
+          new ClusterClients(status, imports, migration, nodeClient, clock, metadataMemory, calls);
       movers = new SlotMovers(rpc.migration(), calls);
       archive =
           new NodeArchive(
@@ -642,6 +646,12 @@ public final class RunningNode implements AutoCloseable {
     periodicTasks.start(newMember, tasks, nonBlocking, transfers);
     tasks.every(
         PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
+    MetadataMemory metadataMemory = rpc.leaders().memory();
+    views.subscribe(view -> metadataMemory.markOutdated());
+    nonBlocking.every(
+        PeriodicTasks.IDLE_PERIOD,
+        "counting the metadata's memory",
+        new BlockingTask(transfers, metadataMemory::isOutdated, metadataMemory::update));
     nonBlocking.every(
         PeriodicTasks.IDLE_PERIOD,
         "catching up with the metadata",

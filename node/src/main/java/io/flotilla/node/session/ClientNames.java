@@ -23,8 +23,9 @@ public final class ClientNames implements SessionFeature {
   private final Reservation memory;
   private final Map<String, Integer> lengths = new HashMap<>();
 
-  private ClientNames(Session session) {
-    pool = session.context().pool();
+  /** Creates the names of one connection, which must call {@link #closed} in the end. */
+  public ClientNames(MemoryPool pool) {
+    this.pool = pool;
     memory = pool.open(MemoryUse.CONNECTIONS);
   }
 
@@ -32,11 +33,16 @@ public final class ClientNames implements SessionFeature {
   public static Reply.@Nullable Error reserve(Session session, String attribute, byte[] name) {
     return name.length <= UNCOUNTED_BYTES
         ? null
-        : session.feature(ClientNames.class, ClientNames::new).reserve(attribute, name.length);
+        : session
+            .feature(ClientNames.class, any -> new ClientNames(session.context().pool()))
+            .reserve(attribute, name.length);
   }
 
-  /** Names leave a quarter of the memory to new connections. */
-  private Reply.@Nullable Error reserve(String attribute, int length) {
+  /** The same, given its length. Names leave a quarter of the memory to new connections. */
+  public Reply.@Nullable Error reserve(String attribute, int length) {
+    if (length <= UNCOUNTED_BYTES) {
+      return null;
+    }
     int moreBytes = length - lengths.getOrDefault(attribute, 0);
     long spareBytes = pool.limitBytes(memory.use()) / 4;
     if (moreBytes > 0 && moreBytes + spareBytes > pool.remainingBytes(memory.use())) {

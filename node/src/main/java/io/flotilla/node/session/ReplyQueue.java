@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.heap.ShrinkingQueue;
 import io.flotilla.node.metrics.LatencyEvent;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.session.stats.SlowLog;
@@ -37,7 +38,7 @@ final class ReplyQueue {
   private final Connection connection;
   private final ClientState client;
   private final ReplyFlowControl flow;
-  private final ArrayDeque<ClientRequest> queue = new ArrayDeque<>();
+  private final ShrinkingQueue<ClientRequest> queue = new ShrinkingQueue<>();
 
   /** In queue order. */
   private final ArrayDeque<Push> pushes = new ArrayDeque<>(1);
@@ -64,14 +65,14 @@ final class ReplyQueue {
 
   /** Whether the next reply is that of an EXEC. */
   boolean awaitsExec() {
-    ClientRequest first = queue.peekFirst();
+    ClientRequest first = queue.peek();
     return first != null && first.hasRun() && first.entry().isExec();
   }
 
   /** Whether every earlier reply has been written. */
   @SuppressWarnings("ReferenceEquality") // identity is intended
   boolean isFirst(ClientRequest request) {
-    return queue.peekFirst() == request;
+    return queue.peek() == request;
   }
 
   /** The size of the pushes that wait behind a reply. */
@@ -111,12 +112,12 @@ final class ReplyQueue {
 
   /** Writes the replies that are next in order. */
   void drain() {
-    for (ClientRequest first = queue.peekFirst(); first != null; first = queue.peekFirst()) {
+    for (ClientRequest first = queue.peek(); first != null; first = queue.peek()) {
       Reply reply = first.reply();
       if (reply == null || isWithheld()) {
         return;
       }
-      queue.pollFirst();
+      queue.remove();
       write(first, reply);
       if (!pushes.isEmpty()) {
         writePushesBehind(first);
@@ -227,7 +228,7 @@ final class ReplyQueue {
    */
   @SuppressWarnings("ReferenceEquality") // identity is intended
   void push(Reply reply, @Nullable List<byte[]> keys) {
-    ClientRequest earliest = pushes.isEmpty() ? queue.peekFirst() : pushes.getLast().behind();
+    ClientRequest earliest = pushes.isEmpty() ? queue.peek() : pushes.getLast().behind();
     int overtaken = 0;
     boolean allKeys = keys != null && keys.isEmpty();
     for (Iterator<ClientRequest> last = queue.descendingIterator(); last.hasNext(); ) {

@@ -37,7 +37,7 @@ final class ReplicaReservations {
     this.scripts = pool.open(MemoryUse.SCRIPTS);
     this.export = new ExportMemory(node.heap());
     machine.moves().setExportMemory(export);
-    machine.compileLibrariesWith(CompiledLibraries::of);
+    machine.compileLibrariesWith(CompiledLibraries::setOf);
     machine.keptReplies().measureWith(ReplyParts::heapBytes);
   }
 

@@ -79,7 +79,7 @@ final class CoordinatorMemory {
     Workspace workspace = idle.poll();
     if (workspace == null) {
       workspace = new Workspace(table);
-      workspace.compileLibrariesWith(CompiledLibraries::of);
+      workspace.compileLibrariesWith(CompiledLibraries::setOf);
     }
     idleScripts.add(-workspace.scriptBytes());
     return workspace;

@@ -1,10 +1,12 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.backup.LocalBackupSnapshots;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
 import io.flotilla.node.heap.HeapPlan;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
 import io.flotilla.node.metadata.LeaderHints;
 import io.flotilla.node.rpc.AdminException;
@@ -303,6 +305,7 @@ final class ModelCluster implements AutoCloseable {
               this,
               nodeClient,
               new MajorityClock(System::nanoTime, System::currentTimeMillis),
+              new MetadataMemory(new MemoryPool(1 << 30)),
               executor);
       AdminService service =
           new AdminService(

@@ -111,6 +111,18 @@ final class NodeMemoryTest {
   }
 
   @Test
+  void metadataTakesItsMemoryFromTheData() {
+    Node a = new Node('a', 1024);
+    store(0, 100);
+    advance(Duration.ofSeconds(1));
+    long freeBytes = a.memory.freeHeapBytes();
+
+    a.pool.open(MemoryUse.METADATA).set(50 * MIB);
+
+    assertThat(a.memory.freeHeapBytes()).isEqualTo(freeBytes - 50 * MIB);
+  }
+
+  @Test
   void budgetFollowsTheReplicaWithTheSmallestHeap() {
     Node a = new Node('a', 4096);
     advance(TICK);

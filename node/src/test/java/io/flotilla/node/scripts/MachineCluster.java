@@ -2,7 +2,9 @@ package io.flotilla.node.scripts;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.session.TestNode;
 import io.flotilla.node.shard.InMemoryShard;
 import io.flotilla.proto.metadata.Library;
@@ -49,6 +51,10 @@ public final class MachineCluster implements ClusterAccess {
   /** Edits the metadata that the node sees. */
   public volatile UnaryOperator<MetadataState.Builder> seen = UnaryOperator.identity();
 
+  /** The pool for the metadata alone. */
+  public final MemoryPool pool = new MemoryPool(512 << 20);
+
+  private final MetadataMemory memory = new MetadataMemory(pool);
   private final List<InMemoryShard> shards;
   private final MetadataStateMachine machine =
       MetadataStateMachine.of(
@@ -77,6 +83,11 @@ public final class MachineCluster implements ClusterAccess {
   @Override
   public ApplyResult change(MetadataEntry entry, Duration timeout) {
     return proposer.apply(entry);
+  }
+
+  @Override
+  public MetadataMemory memory() {
+    return memory;
   }
 
   /** Applies an entry to the metadata, bypassing {@link #proposer}. */

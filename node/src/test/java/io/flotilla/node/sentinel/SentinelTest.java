@@ -7,6 +7,7 @@ import static org.awaitility.Awaitility.await;
 import io.flotilla.node.commands.SentinelSupport;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.resp.ReplyMemoryLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.resp.RespServer;
@@ -356,6 +357,21 @@ final class SentinelTest {
     assertThat(client.call("SUBSCRIBE a" + half)).endsWith(":1|");
     assertThat(client.call("PSUBSCRIBE b" + half)).startsWith("-ERR too many subscriptions");
     assertThat(new Client().read()).isEqualTo("-ERR max number of clients reached|");
+  }
+
+  @Test
+  void longNamesAndSubscriptionsAreReservedUntilTheClientLeaves() throws IOException {
+    Client client = startAndConnect();
+    MemoryPool pool = node.context.pool();
+    long before = pool.reservedBytes(MemoryUse.CONNECTIONS);
+
+    assertThat(client.call("CLIENT SETNAME " + "n".repeat(4000))).isEqualTo("+OK|");
+    assertThat(client.call("CLIENT SETINFO lib-name " + "l".repeat(4000))).isEqualTo("+OK|");
+    assertThat(client.call("SUBSCRIBE " + "c".repeat(4000))).contains("subscribe");
+    assertThat(pool.reservedBytes(MemoryUse.CONNECTIONS) - before).isGreaterThan(11_000);
+
+    assertThat(client.call("QUIT")).isEqualTo("+OK|");
+    await().until(() -> pool.reservedBytes(MemoryUse.CONNECTIONS) == before);
   }
 
   @Test

@@ -216,6 +216,7 @@ public final class TestNode implements AutoCloseable, NodeInfo {
     LocalAclUsers users =
         new LocalAclUsers(A.hex(), MetadataState.getDefaultInstance(), stored -> {}, Runnable::run);
     users.follow(cluster.metadata(), new ClientRegistry());
+    cluster.memory().track(users::heapBytes);
     cluster.users =
         () -> {
           users.follow(cluster.metadata(), context.clients());

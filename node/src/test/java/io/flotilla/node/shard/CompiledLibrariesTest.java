@@ -4,6 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
+import io.flotilla.statemachine.scripting.functions.LibrarySet;
+import java.util.List;
 import org.junit.jupiter.api.Test;
 
 final class CompiledLibrariesTest {
@@ -15,6 +17,15 @@ final class CompiledLibrariesTest {
     assertThat(CompiledLibraries.of(source("two")).functions())
         .singleElement()
         .matches(function -> function.name().equals("two"));
+  }
+
+  @Test
+  void equalSourcesShareTheirSet() {
+    LibrarySet first = CompiledLibraries.setOf(List.of(source("one")));
+
+    assertThat(CompiledLibraries.setOf(List.of(source("one")))).isSameAs(first);
+    assertThat(CompiledLibraries.setOf(List.of(source("two"))).texts())
+        .containsExactly(source("two"));
   }
 
   private static ByteString source(String function) {

@@ -17,6 +17,7 @@ public final class Budget implements JsonBudget {
   private long steps;
   private long nextCheck;
   private long scratchBytes;
+  private long heldBytes;
 
   /**
    * Creates a budget.
@@ -84,12 +85,19 @@ public final class Budget implements JsonBudget {
   public void hold(long bytes) {
     work(1 + bytes / 16);
     reserve.accept(bytes);
+    heldBytes += bytes;
+  }
+
+  /** The memory that is reserved now. */
+  public long heldBytes() {
+    return heldBytes;
   }
 
   /** Releases memory that {@link #hold} reserved. */
   public void release(long bytes) {
     if (bytes != 0) {
       reserve.accept(-bytes);
+      heldBytes -= bytes;
     }
   }
 }

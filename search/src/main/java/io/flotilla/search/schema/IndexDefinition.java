@@ -31,6 +31,12 @@ public final class IndexDefinition {
 
   private static final int MAX_DIMENSIONS_AT_LEVEL_5 = 4096;
 
+  /** The objects of a definition, or of one of its fields. */
+  private static final int OBJECT_BYTES = 384;
+
+  /** The objects of an argument, which is also a string, and a prefix or a stop word. */
+  private static final int ARGUMENT_BYTES = 128;
+
   private final String name;
   private final List<byte[]> arguments;
   private final IndexOptions options;
@@ -40,6 +46,7 @@ public final class IndexDefinition {
   private final @Nullable FieldPath scorePath;
   private final @Nullable FieldPath payloadPath;
   private final @Nullable Filter filter;
+  private final long heapBytes;
 
   private IndexDefinition(String name, List<byte[]> arguments) {
     this.name = name;
@@ -53,6 +60,11 @@ public final class IndexDefinition {
     scorePath = optionalPath(options.scoreField(), budget);
     payloadPath = optionalPath(options.payloadField(), budget);
     filter = options.filter() == null ? null : parseFilter(options.filter(), budget);
+    heapBytes =
+        OBJECT_BYTES * (1L + fields.size())
+            + name.length()
+            + arguments.stream().mapToLong(each -> ARGUMENT_BYTES + 4L * each.length).sum()
+            + budget.heldBytes();
   }
 
   /**
@@ -125,6 +137,11 @@ public final class IndexDefinition {
             .filter(field -> field.type() == FieldType.VECTOR)
             .anyMatch(field -> field.vector().dimensions() > MAX_DIMENSIONS_AT_LEVEL_5);
     return hasLongVectors || payloadPath != null ? FeatureLevel.MANY_INDEXES : FeatureLevel.SEARCH;
+  }
+
+  /** An upper bound on its heap, including compiled paths and expressions. */
+  public long heapBytes() {
+    return heapBytes;
   }
 
   /** The name, with one character per byte. */

@@ -85,6 +85,10 @@ final class CommandRules {
     return all;
   }
 
+  int size() {
+    return rules.size();
+  }
+
   boolean allowsAll() {
     return all && rules.isEmpty();
   }

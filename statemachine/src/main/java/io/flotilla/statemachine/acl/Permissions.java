@@ -56,6 +56,11 @@ public final class Permissions {
     return text;
   }
 
+  /** An upper bound on its heap. A pattern's bytes are in the text, in a map and in a matcher. */
+  public long heapBytes() {
+    return 3L * text.length() + selectors.stream().mapToLong(Selector::objectBytes).sum();
+  }
+
   public String user() {
     return user;
   }

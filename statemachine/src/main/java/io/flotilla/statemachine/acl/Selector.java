@@ -31,6 +31,12 @@ public final class Selector {
   /** Cost of finding one argument's key flags, in {@link AclCheckBudget} steps. */
   private static final long STEPS_PER_ARGUMENT = 4;
 
+  /** The objects of an empty selector, with the smallest tables of its maps. */
+  private static final int BYTES = 448;
+
+  /** The objects of one pattern or command rule, without its text. */
+  private static final int RULE_BYTES = 184;
+
   private record KeyPattern(Glob glob, boolean read, boolean write) {
     String prefix() {
       return read && write ? "~" : read ? "%R~" : "%W~";
@@ -132,6 +138,11 @@ public final class Selector {
             + what
             + "' to start with an empty list of "
             + list);
+  }
+
+  /** An upper bound on its heap, without the text of its rules. */
+  long objectBytes() {
+    return BYTES + (long) RULE_BYTES * (keys.size() + channels.size() + commands.size());
   }
 
   boolean allowsAll() {

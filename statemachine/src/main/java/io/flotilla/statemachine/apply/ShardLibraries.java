@@ -2,7 +2,6 @@ package io.flotilla.statemachine.apply;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.snapshot.ShardHead;
-import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import java.util.List;
 import java.util.function.Function;
@@ -16,7 +15,7 @@ final class ShardLibraries implements SnapshotHeaderSection {
   final TransactionLibraries inTransaction = new TransactionLibraries(this);
 
   /** Not replicated: every compiler gives the same code. */
-  Function<ByteString, FunctionLibrary> compiler = FunctionLibrary::new;
+  Function<List<ByteString>, LibrarySet> compiler = LibrarySet::of;
 
   private long version;
   private List<ByteString> texts = List.of();
@@ -34,7 +33,7 @@ final class ShardLibraries implements SnapshotHeaderSection {
    */
   LibrarySet set() {
     if (!compiled) {
-      set = set.withSources(texts, compiler);
+      set = compiler.apply(texts);
       compiled = true;
     }
     return set;
@@ -60,6 +59,7 @@ final class ShardLibraries implements SnapshotHeaderSection {
       version = newVersion;
       texts = newTexts;
       sourceBytes = texts.stream().mapToLong(ByteString::size).sum();
+      set = LibrarySet.EMPTY; // An idle replica must not retain an outdated version.
       compiled = false;
     }
   }

@@ -29,7 +29,7 @@ import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
+import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.snapshot.ChunkQueue;
 import io.flotilla.statemachine.snapshot.ChunkReader;
 import io.flotilla.statemachine.snapshot.KeyForwarder;
@@ -118,7 +118,7 @@ public final class ShardStateMachine {
   private final @Nullable Command[] upcoming = new Command[PREFETCH_WINDOW];
 
   private ShardState state = new ShardState();
-  private Function<ByteString, FunctionLibrary> libraryCompiler = FunctionLibrary::new;
+  private Function<List<ByteString>, LibrarySet> libraryCompiler = LibrarySet::of;
   private Databases databases = state.databases();
   private HeapBound restoredHeap = HeapBound.ZERO;
   private final StoredValues storedValues = new StoredValues(databases);
@@ -797,7 +797,7 @@ public final class ShardStateMachine {
   }
 
   /** Sets the compiler of function libraries, so that replicas can share their code. */
-  public void compileLibrariesWith(Function<ByteString, FunctionLibrary> compiler) {
+  public void compileLibrariesWith(Function<List<ByteString>, LibrarySet> compiler) {
     libraryCompiler = compiler;
     state.libraries.compiler = compiler;
   }

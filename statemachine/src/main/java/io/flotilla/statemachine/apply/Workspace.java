@@ -21,7 +21,7 @@ import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.LogEntry;
 import io.flotilla.statemachine.reply.Reply;
-import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
+import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.transactions.Operation;
 import io.flotilla.statemachine.transactions.ValueTransfer;
 import java.nio.charset.StandardCharsets;
@@ -171,7 +171,7 @@ public final class Workspace {
   }
 
   /** See {@link ShardStateMachine#compileLibrariesWith}. */
-  public void compileLibrariesWith(Function<ByteString, FunctionLibrary> compiler) {
+  public void compileLibrariesWith(Function<List<ByteString>, LibrarySet> compiler) {
     state.libraries.compiler = compiler;
   }
 

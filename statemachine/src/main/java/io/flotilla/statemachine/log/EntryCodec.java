@@ -41,6 +41,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -300,7 +301,8 @@ public final class EntryCodec {
     }
   }
 
-  private static BatchItem decodeForwarded(ByteSource source, Permissions previousCaller) {
+  private static BatchItem decodeForwarded(
+      ByteSource source, Function<String, Permissions> parser) {
     int flags = source.u8();
     if ((flags & ~(CONTINUES_RUN | SPLIT | MAX_REPLY | PREDECESSOR | EXCEEDS_COORDINATOR)) != 0) {
       throw new CorruptException("forwarded item has unknown flags " + flags);
@@ -312,7 +314,7 @@ public final class EntryCodec {
     long released = source.varint();
     long maxReplyBytes = (flags & MAX_REPLY) != 0 ? source.varint() : 0;
     long predecessor = (flags & PREDECESSOR) != 0 ? number - source.signed() : 0;
-    BatchItem item = decodeWithDatabases(source, previousCaller);
+    BatchItem item = decodeWithDatabases(source, parser);
     return new BatchItem.Forwarded(
         sender,
         number,
@@ -329,10 +331,11 @@ public final class EntryCodec {
   /**
    * Reads what {@link #encodeWithDatabases} wrote.
    *
-   * @param previousCaller parsed permissions to reuse if the item has the same
+   * @param parser parses the permissions of its caller, and may return a shared instance
    */
-  public static BatchItem decodeWithDatabases(ByteSource source, Permissions previousCaller) {
-    BatchItem item = decodeItem(source, previousCaller, false);
+  public static BatchItem decodeWithDatabases(
+      ByteSource source, Function<String, Permissions> parser) {
+    BatchItem item = decodeItem(source, parser, false);
     if (item instanceof BatchItem.Single) {
       return item;
     }
@@ -369,7 +372,7 @@ public final class EntryCodec {
 
   /** Decodes an item from its reassembled chunks. */
   public static BatchItem unpack(ByteString chunked) {
-    return decodeItem(ByteSource.of(chunked), Permissions.ALL, true);
+    return decodeItem(ByteSource.of(chunked), Permissions::parse, true);
   }
 
   private static LogEntry.Batch decodeBatch(
@@ -379,18 +382,18 @@ public final class EntryCodec {
     long timestamp = source.varint();
     int count = source.count(1);
     List<BatchItem> items = new ArrayList<>(count);
-    Permissions previousCaller = Permissions.ALL;
+    Map<String, Permissions> callers = new TreeMap<>();
+    Function<String, Permissions> parser =
+        text -> callers.computeIfAbsent(text, Permissions::parse);
     for (int i = 0; i < count; i++) {
-      BatchItem item = decodeItem(source, previousCaller, true);
-      previousCaller = item.caller();
-      items.add(item);
+      items.add(decodeItem(source, parser, true));
     }
     source.end();
     return new LogEntry.Batch(id, timestamp, items, budget, subscribers);
   }
 
   private static BatchItem decodeItem(
-      ByteSource source, Permissions previousCaller, boolean mayBeForwarded) {
+      ByteSource source, Function<String, Permissions> parser, boolean mayBeForwarded) {
     long tag = source.varint();
     boolean overLimit = false;
     int migrationRun = 0;
@@ -398,7 +401,7 @@ public final class EntryCodec {
     if (tag == FACTS) {
       byte[] encodedFacts = source.block();
       if (encodedFacts.length == 0 && mayBeForwarded) {
-        return decodeForwarded(source, previousCaller);
+        return decodeForwarded(source, parser);
       }
       ItemFacts facts = facts(encodedFacts);
       if (facts.getParcel() != 0) {
@@ -407,7 +410,7 @@ public final class EntryCodec {
       }
       overLimit = facts.getOverLimit();
       migrationRun = facts.getMigrationRun();
-      caller = caller(facts, previousCaller);
+      caller = caller(facts, parser);
       tag = source.varint();
     }
     return (tag & 1) == 0
@@ -415,13 +418,10 @@ public final class EntryCodec {
         : transaction(source, tag >>> 1, caller, migrationRun);
   }
 
-  /** Reuses the previous item's parsed permissions, which are usually the same. */
-  private static Permissions caller(ItemFacts facts, Permissions previousCaller) {
+  private static Permissions caller(ItemFacts facts, Function<String, Permissions> parser) {
     String text = facts.getCaller().toString(StandardCharsets.ISO_8859_1);
     try {
-      return text.isEmpty()
-          ? Permissions.ALL
-          : text.equals(previousCaller.text()) ? previousCaller : Permissions.parse(text);
+      return text.isEmpty() ? Permissions.ALL : parser.apply(text);
     } catch (AclRuleException e) {
       throw new CorruptException("cannot parse caller permissions: " + e.getMessage());
     }

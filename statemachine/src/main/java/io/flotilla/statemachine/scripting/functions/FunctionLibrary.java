@@ -36,6 +36,9 @@ public final class FunctionLibrary {
 
   private static final long MAX_BYTES = 16L << 20;
 
+  /** The objects of a library or a registered function, with its entries in a set. */
+  private static final int ENTRY_BYTES = 320;
+
   private static final Host UNREACHABLE =
       new Host() {
         @Override
@@ -109,6 +112,17 @@ public final class FunctionLibrary {
   /** The heap size of the compiled code. */
   public long codeBytes() {
     return code.footprint();
+  }
+
+  /** An upper bound on its heap as part of one set, without the source. */
+  long heapBytes() {
+    long bytes = ENTRY_BYTES + name.length() + codeBytes();
+    for (RegisteredFunction function : functions) {
+      String description = function.description();
+      bytes += ENTRY_BYTES + 2L * function.name().length();
+      bytes += description == null ? 0 : description.length();
+    }
+    return bytes;
   }
 
   /** The library name from the shebang. */

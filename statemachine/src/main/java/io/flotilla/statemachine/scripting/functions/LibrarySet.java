@@ -4,9 +4,7 @@ import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.function.Function;
@@ -25,9 +23,11 @@ public final class LibrarySet {
 
   private final SortedMap<String, FunctionLibrary> libraries = new TreeMap<>();
   private final SortedMap<String, Found> functions = new TreeMap<>();
+  private final List<ByteString> texts;
 
   private LibrarySet(List<FunctionLibrary> all) {
     all.forEach(library -> libraries.put(library.name(), library));
+    texts = libraries.values().stream().map(FunctionLibrary::text).toList();
     for (FunctionLibrary library : libraries.values()) {
       for (RegisteredFunction function : library.functions()) {
         if (functions.put(RegisteredFunction.key(function.name()), new Found(library, function))
@@ -39,21 +39,18 @@ public final class LibrarySet {
   }
 
   /**
-   * Returns the set for these sources, reusing libraries that are already compiled.
+   * Compiles the set for these sources.
    *
    * @throws CommandException if a source is not a valid library, or a function name is duplicated
    */
-  public LibrarySet withSources(List<ByteString> texts) {
-    return withSources(texts, FunctionLibrary::new);
+  public static LibrarySet of(List<ByteString> texts) {
+    return of(texts, FunctionLibrary::new);
   }
 
   /** The same with a compiler that may return a shared library. */
-  public LibrarySet withSources(
+  public static LibrarySet of(
       List<ByteString> texts, Function<ByteString, FunctionLibrary> compiler) {
-    Map<ByteString, FunctionLibrary> compiled = new LinkedHashMap<>();
-    libraries.values().forEach(library -> compiled.put(library.text(), library));
-    return new LibrarySet(
-        texts.stream().map(text -> compiled.computeIfAbsent(text, compiler)).toList());
+    return new LibrarySet(texts.stream().map(compiler).toList());
   }
 
   /**
@@ -79,7 +76,7 @@ public final class LibrarySet {
 
   /** The source code of all libraries, sorted by library name. */
   public List<ByteString> texts() {
-    return all().stream().map(FunctionLibrary::text).toList();
+    return texts;
   }
 
   /** Returns the named library, or null. */
@@ -95,6 +92,11 @@ public final class LibrarySet {
   /** The heap size of all compiled code. */
   public long codeBytes() {
     return libraries.values().stream().mapToLong(FunctionLibrary::codeBytes).sum();
+  }
+
+  /** An upper bound on its heap, without the sources. */
+  public long heapBytes() {
+    return libraries.values().stream().mapToLong(FunctionLibrary::heapBytes).sum();
   }
 
   /** The total number of functions. */
