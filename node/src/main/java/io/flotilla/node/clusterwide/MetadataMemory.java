@@ -21,6 +21,9 @@ public final class MetadataMemory {
    */
   public static final int STORED_COPIES = 6;
 
+  /** Every node holds all metadata, so it may take only this fraction of the smallest heap. */
+  private static final int SMALLEST_HEAP_FRACTION = 5;
+
   private final MemoryPool pool;
   private final Reservation reservation;
   private final List<LongSupplier> holders = new CopyOnWriteArrayList<>();
@@ -68,7 +71,9 @@ public final class MetadataMemory {
       return;
     }
     update();
-    long freeBytes = Math.max(0, pool.remainingReplicatedBytes(MemoryUse.METADATA));
+    long belowMaximum = pool.smallestHeapBytes() / SMALLEST_HEAP_FRACTION - reservation.bytes();
+    long freeBytes =
+        Math.max(0, Math.min(belowMaximum, pool.remainingReplicatedBytes(MemoryUse.METADATA)));
     if (growthBytes > freeBytes) {
       throw new CommandException(
           "OOM this change needs "

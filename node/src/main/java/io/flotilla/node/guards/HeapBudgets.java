@@ -236,7 +236,7 @@ final class HeapBudgets implements EntryBudgets {
     }
     long metadata = pool.reservedBytes(MemoryUse.METADATA); // the same on every node
     long belowThreshold =
-        limit.admissibleBytes(report.thresholdBytes(), held.size()) - metadata - used;
+        limit.admissibleBytes(report.thresholdBytes() - metadata, held.size()) - used;
     long aboveThreshold = report.heapBytes() - report.thresholdBytes();
     long measured = report.ceilingBytes() - uncounted - unmeasuredBytes - used;
     int shards = Math.max(1, held.size()); // all of them may apply an entry at the same time

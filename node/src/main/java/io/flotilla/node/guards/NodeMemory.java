@@ -91,6 +91,7 @@ public final class NodeMemory implements HeapGauge {
   private final HeapPlan plan;
   private final long thresholdBytes;
   private final Function<GroupId, @Nullable ShardSize> sizes;
+  private final Supplier<ClusterView> views;
   private final LongSupplier nanoTime;
   private final MemoryReports reports;
   private final MaxmemoryLimit limit;
@@ -143,6 +144,7 @@ public final class NodeMemory implements HeapGauge {
     this.plan = new HeapPlan(heap.maxBytes(), heap.pool());
     this.thresholdBytes = heap.maxBytes() / 100 * thresholdPercent;
     this.sizes = sizes;
+    this.views = views;
     this.nanoTime = nanoTime;
     sent = new MemoryReport(heap.maxBytes(), thresholdBytes, thresholdBytes, 0, false, Map.of());
     sentNanos = nanoTime.getAsLong() - REPORT_EVERY.toNanos();
@@ -151,7 +153,12 @@ public final class NodeMemory implements HeapGauge {
     MemoryReports known = new MemoryReports(self, sent);
     reports = known;
     limit =
-        new MaxmemoryLimit(self, views, sizes, node -> known.of(node).thresholdBytes(), logBytes);
+        new MaxmemoryLimit(
+            self,
+            views,
+            sizes,
+            node -> known.of(node).thresholdBytes() - heap.pool().reservedBytes(MemoryUse.METADATA),
+            logBytes);
     collections = new CollectionScheduler(nanoTime.getAsLong());
     guard = new MemoryGuard(heap.maxBytes(), thresholdPercent, limit::isBoundedCache);
     budgets = new HeapBudgets(self, limit, reports, sizes, leads, heap.pool());
@@ -235,7 +242,10 @@ public final class NodeMemory implements HeapGauge {
 
   @Override
   public long freeBytes() {
-    return unreservedBytes() - heap.usedBytes().getAsLong();
+    // The usage includes the metadata, whose reservation never ends.
+    return unreservedBytes()
+        + heap.pool().reservedBytes(MemoryUse.METADATA)
+        - heap.usedBytes().getAsLong();
   }
 
   @Override
@@ -269,6 +279,11 @@ public final class NodeMemory implements HeapGauge {
                 .mapToLong(peer -> peer.heapBytes() / 100 * POOL_PERCENT - liveBytes(peer))
                 .min()
                 .orElse(Long.MAX_VALUE));
+    heap.pool()
+        .setSmallestHeapBytes(
+            views.get().nodes().keySet().stream()
+                .mapToLong(node -> reports.of(node).heapBytes())
+                .reduce(heap.maxBytes(), Math::min));
   }
 
   /** Updates the guards and reports to the other nodes. Called at least once a second. */

@@ -67,6 +67,7 @@ public final class MemoryPool {
   private final AtomicLong dataBytes = new AtomicLong();
   private volatile long sizeBytes;
   private volatile long peerFreeBytes = Long.MAX_VALUE;
+  private volatile long smallestHeapBytes;
   private volatile boolean hasWaiters;
 
   /** Creates a pool that has the whole heap until it is {@linkplain #resize resized}. */
@@ -74,6 +75,7 @@ public final class MemoryPool {
     this.heapBytes = heapBytes;
     fullHeapCapacityBytes = heapBytes / FULL_HEAP_FRACTION;
     sizeBytes = heapBytes;
+    smallestHeapBytes = heapBytes;
   }
 
   /** Returns an empty reservation. */
@@ -165,6 +167,16 @@ public final class MemoryPool {
   /** Records the least memory that is free in the pools of the nodes that share a shard. */
   public void setPeerFreeBytes(long bytes) {
     peerFreeBytes = bytes;
+  }
+
+  /** Records the smallest heap among the cluster's nodes. */
+  public void setSmallestHeapBytes(long bytes) {
+    smallestHeapBytes = bytes;
+  }
+
+  /** The smallest heap among the cluster's nodes, as far as this node knows. */
+  public long smallestHeapBytes() {
+    return smallestHeapBytes;
   }
 
   /** Whether the running task may allocate this much without a reservation. */

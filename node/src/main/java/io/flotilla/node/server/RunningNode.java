@@ -293,6 +293,9 @@ public final class RunningNode implements AutoCloseable {
         resources.push(PeriodicTasks.startCredentialReload(tls, new TokenFiles(config, secret)));
       }
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
+      MetadataMemory metadataMemory = new MetadataMemory(heap.pool());
+      metadataMemory.track(users::heapBytes);
+      metadataMemory.update(); // or the users would be measured as overhead, and counted twice
       LocalBackupSnapshots backupSnapshots =
           resources.push(new LocalBackupSnapshots(memory::reserveForImport));
       CopyGuard copyGuard = new CopyGuard(directory);
@@ -361,8 +364,6 @@ public final class RunningNode implements AutoCloseable {
           new LocalImportHandler(config, self, member, views, memory, diskAdmission, table, heap);
       LocalMigrationHandler migration =
           new LocalMigrationHandler(self, state, member, memory, disk, slotLoad);
-      MetadataMemory metadataMemory = new MetadataMemory(heap.pool());
-      metadataMemory.track(users::heapBytes);
       rpc =
           new ClusterClients(status, imports, migration, nodeClient, clock, metadataMemory, calls);
       movers = new SlotMovers(rpc.migration(), calls);

@@ -6,8 +6,10 @@ import static io.flotilla.node.guards.CollectionKind.PARTIAL;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.node;
 import static io.flotilla.node.guards.MaxmemoryLimitTest.shard;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.MaxmemoryLimitTest.Size;
 import io.flotilla.node.heap.MemoryPool;
@@ -120,6 +122,43 @@ final class NodeMemoryTest {
     a.pool.open(MemoryUse.METADATA).set(50 * MIB);
 
     assertThat(a.memory.freeHeapBytes()).isEqualTo(freeBytes - 50 * MIB);
+  }
+
+  @Test
+  void cacheEvictsBeforeMetadataMakesItRefuseWrites() {
+    Node a = new Node('a', 256);
+    a.pool.open(MemoryUse.METADATA).set(50 * MIB);
+    advance(Duration.ofSeconds(1));
+
+    assertThat(a.memory.dataLimit().capacity().cacheBytes(3)).isLessThan(a.memory.freeHeapBytes());
+  }
+
+  @Test
+  void replicasThatCatchUpCountTheMetadataOnce() {
+    Node a = new Node('a', 256);
+    a.collectionLeaves(200);
+    long freeBytes = a.memory.freeBytes();
+
+    a.pool.open(MemoryUse.METADATA).set(50 * MIB);
+
+    assertThat(a.memory.freeBytes()).isPositive().isEqualTo(freeBytes);
+  }
+
+  @Test
+  void metadataIsLimitedByTheSmallestHeap() {
+    ClusterView.Endpoint at = new ClusterView.Endpoint("h", 1);
+    view =
+        new ClusterView.Builder()
+            .node(new ClusterView.Node(node('d'), "d", at, at, at, at, at, 3, false))
+            .build();
+    Node a = new Node('a', 2048);
+    var unused = new Node('d', 256);
+    advance(Duration.ofSeconds(2));
+    MetadataMemory metadata = new MetadataMemory(a.pool);
+    metadata.track(() -> 50 * MIB);
+
+    metadata.require(MIB);
+    assertThatThrownBy(() -> metadata.require(2 * MIB)).hasMessageStartingWith("OOM");
   }
 
   @Test
