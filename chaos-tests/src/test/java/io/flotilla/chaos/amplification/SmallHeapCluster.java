@@ -10,6 +10,7 @@ import io.flotilla.chaos.resp.RespConnection;
 import io.flotilla.chaos.resp.RespValue;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodeStatus;
+import io.flotilla.proto.admin.ReshapeRequest;
 import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.TakeSnapshotRequest;
 import io.flotilla.proto.admin.VerifyRequest;
@@ -172,6 +173,23 @@ final class SmallHeapCluster implements Entrance, AutoCloseable {
     assertThat(nodes.tryCall(TestTimeouts.WAIT, admin -> admin.takeSnapshot(request)))
         .as("the snapshots: %s", nodes.lastFailure())
         .isPresent();
+  }
+
+  /** Starts {@code shard add}, and returns once the cluster has accepted it. */
+  void addShard() {
+    ReshapeRequest request =
+        ReshapeRequest.newBuilder()
+            .setAddShard(ReshapeRequest.AddShard.getDefaultInstance())
+            .build();
+    var unused = verify();
+    assertThat(nodes.tryCall(TestTimeouts.WAIT, admin -> admin.reshape(request)))
+        .as("shard add: %s", nodes.lastFailure())
+        .isPresent();
+  }
+
+  /** The node that leads each group. */
+  Map<Integer, Integer> leaders() {
+    return nodes.leaders();
   }
 
   /** The node that led the shard when it was last looked up. */
