@@ -13,8 +13,10 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -45,6 +47,7 @@ final class FullRestartTest {
 
   @ParameterizedTest(name = "run {0}")
   @MethodSource("runs")
+  @Timeout(value = 20, unit = TimeUnit.MINUTES)
   void noReadIsWrongWhileFullNodesRestart(int run) throws IOException {
     SplittableRandom random = new SplittableRandom(TestSeed.get() * 1000 + run);
     try (SmallHeapCluster cluster =

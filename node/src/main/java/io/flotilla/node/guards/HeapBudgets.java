@@ -1,7 +1,6 @@
 package io.flotilla.node.guards;
 
 import io.flotilla.node.consensus.GroupId;
-import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.shard.hooks.EntryBudgets;
@@ -217,7 +216,7 @@ final class HeapBudgets implements EntryBudgets {
     long locked = 0;
     long reserved = node.equals(self) ? pool.reservedBytes(MemoryUse.IMPORTS) : 0;
     long uncounted = report.uncountedBytes();
-    long regionBytes = regionBytesOf(report);
+    long regionBytes = reports.regionBytesOf(node);
     for (GroupId shard : held) {
       ShardSize size = sizes.apply(shard);
       uncommitted += size == null ? 0 : size.reservedBytes();
@@ -232,6 +231,9 @@ final class HeapBudgets implements EntryBudgets {
       reserved += size == null ? 0 : size.copyBytes();
       if (reported == 0) { // The node measures a snapshot that it is loading as uncounted memory.
         uncounted = Math.max(0, uncounted - bytes);
+      } else if (size != null && !node.equals(self) && reported <= size.bytes()) {
+        // A report without the padding has measured it, as during an upgrade.
+        uncounted = Math.max(0, uncounted - Math.max(0, bytes - size.bytes()));
       }
     }
     long metadata = pool.reservedBytes(MemoryUse.METADATA); // the same on every node
@@ -254,13 +256,6 @@ final class HeapBudgets implements EntryBudgets {
         Math.max(MIN_ITEM_BYTES, perShard / GROWTH_DIVISOR),
         Math.max(minReply, forReplies / REPLY_DIVISOR),
         spare - uncommitted);
-  }
-
-  /** A node with the same heap is assumed to have the same JVM flags too. */
-  private long regionBytesOf(MemoryReport report) {
-    return report.heapBytes() == reports.of(self).heapBytes()
-        ? HeapSize.REGION_BYTES
-        : HeapSize.defaultRegionBytes(report.heapBytes());
   }
 
   /** Omits the growth that a full heap still allows, or any lock would then stop all writes. */

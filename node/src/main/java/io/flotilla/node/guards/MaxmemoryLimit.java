@@ -73,6 +73,7 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   private final Supplier<ClusterView> views;
   private final Function<GroupId, @Nullable ShardSize> sizes;
   private final ToLongFunction<NodeId> heapThresholdBytes;
+  private final ToLongFunction<NodeId> regionBytes;
   private final long logBytes;
   private volatile long warnedMaxBytes;
   private volatile Layout last = Layout.of(ClusterView.EMPTY);
@@ -82,6 +83,7 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
    *
    * @param sizes the sizes of the local replicas; null for a shard with no open replica
    * @param heapThresholdBytes a node's maximum live heap
+   * @param regionBytes the size of a node's G1 regions
    * @param logBytes the maximum heap usage of each replica's log
    */
   public MaxmemoryLimit(
@@ -89,11 +91,13 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
       Supplier<ClusterView> views,
       Function<GroupId, @Nullable ShardSize> sizes,
       ToLongFunction<NodeId> heapThresholdBytes,
+      ToLongFunction<NodeId> regionBytes,
       long logBytes) {
     this.self = self;
     this.views = views;
     this.sizes = sizes;
     this.heapThresholdBytes = heapThresholdBytes;
+    this.regionBytes = regionBytes;
     this.logBytes = logBytes;
   }
 
@@ -126,7 +130,8 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
     int shards = layout.on(node).size();
     HeapCapacity capacity = capacityOf(node);
     long usedBytes = usedBytes();
-    long heapBytes = heapBytes();
+    long nodeRegionBytes = regionBytes.applyAsLong(node);
+    long heapBytes = total(size -> size.heapBytes(nodeRegionBytes));
     // An almost empty replica says little about the keys to come.
     return heapBytes <= capacity.cacheBytes(shards)
         ? capacity.cacheBytes(shards)

@@ -1,5 +1,6 @@
 package io.flotilla.node.guards;
 
+import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.statemachine.ids.NodeId;
 import java.time.Duration;
@@ -42,6 +43,14 @@ final class MemoryReports {
     }
     Received received = peers.get(node);
     return received == null ? own.capacityOnly() : received.report();
+  }
+
+  /** The size of a node's G1 regions. One with the same heap is assumed to have the same flags. */
+  long regionBytesOf(NodeId node) {
+    long heapBytes = of(node).heapBytes();
+    return heapBytes == own.heapBytes()
+        ? HeapSize.REGION_BYTES
+        : HeapSize.defaultRegionBytes(heapBytes);
   }
 
   /** Reduces the reports of unresponsive nodes to their capacity. */

@@ -158,6 +158,7 @@ public final class NodeMemory implements HeapGauge {
             views,
             sizes,
             node -> known.of(node).thresholdBytes() - heap.pool().reservedBytes(MemoryUse.METADATA),
+            known::regionBytesOf,
             logBytes);
     collections = new CollectionScheduler(nanoTime.getAsLong());
     guard = new MemoryGuard(heap.maxBytes(), thresholdPercent, limit::isBoundedCache);

@@ -224,9 +224,11 @@ final class ApplyGate implements ReplayTurns.Member {
 
   /** Estimates the heap of a whole snapshot from the part that a failed load has read. */
   private long loadedBytes(long fileBytes, long readBytes) {
-    return readBytes < MIN_SAMPLE_BYTES
+    long restoredBytes = state.restoredBytes();
+    // Less than was read means that large values had not reached the keyspace yet.
+    return readBytes < MIN_SAMPLE_BYTES || restoredBytes < readBytes
         ? ASSUMED_EXPANSION * fileBytes
-        : Math.max(fileBytes, (long) ((double) state.restoredBytes() * fileBytes / readBytes));
+        : (long) ((double) restoredBytes * fileBytes / readBytes);
   }
 
   private static final class HeapFullException extends IOException {

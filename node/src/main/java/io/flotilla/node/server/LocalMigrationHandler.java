@@ -7,7 +7,6 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.HeapCapacity;
 import io.flotilla.node.guards.NodeMemory;
-import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
 import io.flotilla.node.rpc.MigrationHandler;
@@ -25,7 +24,6 @@ import io.flotilla.statemachine.bytes.SlotSet;
 import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
-import java.util.function.IntToLongFunction;
 
 /** Measures slots and commits slot migration steps on the running node. */
 final class LocalMigrationHandler implements MigrationHandler {
@@ -84,15 +82,16 @@ final class LocalMigrationHandler implements MigrationHandler {
   private static WeighResponse.Builder addWeights(
       WeighResponse.Builder weights, String group, SlotMoves moves, SlotSet slots) {
     SlotSet served = moves.served().served();
-    IntToLongFunction bytesOf = slot -> moves.paddedBytesOf(slot, HeapSize.REGION_BYTES);
     return weights
-        .putBytesByGroup(group, slots.stream().mapToLong(bytesOf).sum())
-        .putServedBytesByGroup(group, served.stream().mapToLong(bytesOf).sum())
+        .putBytesByGroup(group, moves.bytesOf(slots))
+        .putServedBytesByGroup(group, moves.bytesOf(served))
         .putLargestStringBytesByGroup(group, moves.largestMutableStringBytes(served))
         .setLargestStringBytes(
             Math.max(weights.getLargestStringBytes(), moves.largestMutableStringBytes(slots)))
         .setLargestSlotBytes(
-            slots.stream().mapToLong(bytesOf).reduce(weights.getLargestSlotBytes(), Math::max));
+            slots.stream()
+                .mapToLong(moves::bytesOf)
+                .reduce(weights.getLargestSlotBytes(), Math::max));
   }
 
   private HeapLimits.Builder heapLimits() {

@@ -41,7 +41,8 @@ final class MaxmemoryLimitTest {
   private final Map<GroupId, Size> sizes = new HashMap<>();
   private ClusterView view = view(2, "allkeys-lru", "abc", "abc", "abc");
   private final MaxmemoryLimit limit =
-      new MaxmemoryLimit(node('a'), () -> view, sizes::get, node -> 200 << 20, 32 << 20);
+      new MaxmemoryLimit(
+          node('a'), () -> view, sizes::get, node -> 200 << 20, node -> 1 << 20, 32 << 20);
 
   static NodeId node(int letter) {
     return new NodeId(Character.toString(letter).repeat(40));

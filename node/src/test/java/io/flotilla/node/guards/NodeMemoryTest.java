@@ -16,6 +16,7 @@ import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.node.metadata.ClusterView;
+import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.statemachine.bytes.RegionPadding;
 import io.flotilla.statemachine.datatypes.StringValue;
@@ -219,11 +220,6 @@ final class NodeMemoryTest {
     }
 
     @Override
-    public long heapBytes() {
-      return heapBytes(MIB);
-    }
-
-    @Override
     public boolean isCurrent() {
       return true;
     }
@@ -245,15 +241,36 @@ final class NodeMemoryTest {
   }
 
   @Test
-  void cacheOfPaddedElementsEvictsBeforeItsHeapIsFull() {
-    view = MaxmemoryLimitTest.view(3, 1 << 30, "allkeys-lru", "a");
-    Node a = new Node('a', 256);
+  void paddingThatAFollowerHasMeasuredIsCountedOnce() {
+    Node a = new Node('a', 1024);
+    Copies copies = new Copies(600, 520 << 10, false);
+    sizes.put(shard(0), copies);
+    advance(TICK);
+    long paddingBytes = copies.heapBytes(MIB) - copies.bytes();
+    a.memory.received(
+        node('b'),
+        new MemoryReport(
+            2000 * MIB,
+            1600 * MIB,
+            900 * MIB,
+            paddingBytes,
+            false,
+            Map.of(shard(0), copies.bytes())));
+
+    assertThat(a.budget().freeBytes()).isGreaterThan(100 * MIB);
+  }
+
+  @Test
+  void cacheOfPaddedElementsEvictsBeforeAFollowersHeapIsFull() {
+    view = MaxmemoryLimitTest.view(3, 1 << 30, "allkeys-lru", "ab");
+    Node a = new Node('a', 16_384);
+    new Node('b', 256);
     Copies almostFull = new Copies(125, 520 << 10, true);
     sizes.put(shard(0), almostFull);
-    advance(TICK);
+    advance(TICK.multipliedBy(2));
 
     assertThat(a.memory.dataLimit().quotaBytes(shard(0), 1 << 30)).isLessThan(almostFull.bytes());
-    assertThat(a.memory.dataLimit().freeHeapBytes()).isPositive();
+    assertThat(a.memory.fullHeaps()).isEmpty();
   }
 
   @Test

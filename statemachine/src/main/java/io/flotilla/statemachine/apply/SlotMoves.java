@@ -418,11 +418,6 @@ public final class SlotMoves {
     return databases().bytesOfSlot(slot);
   }
 
-  /** See {@link Databases#paddedBytesOfSlot}. A destination is checked for this much room. */
-  public long paddedBytesOf(int slot, long regionBytes) {
-    return databases().paddedBytesOfSlot(slot, regionBytes);
-  }
-
   /**
    * Returns the longest prefix of these slots that fits in this many bytes, but at least the first
    * slot.

@@ -394,16 +394,6 @@ public final class Databases {
     return at(FIRST).bytesOfSlot(slot) + (anchored == FIRST ? 0 : at(anchored).bytesOfAllSlots());
   }
 
-  /** The same with the padding of long arrays, in a heap with regions of this size. */
-  public long paddedBytesOfSlot(int slot, long regionBytes) {
-    long bytes = bytesOfSlot(slot) + at(FIRST).paddingOfSlot(slot, regionBytes);
-    int anchored = anchoredAt(slot);
-    for (int each = 0; anchored != FIRST && each < HashSlot.COUNT; each++) {
-      bytes += at(anchored).paddingOfSlot(each, regionBytes);
-    }
-    return bytes;
-  }
-
   /** The number of keys in one slot, with those of the database whose anchor it is. */
   public long sizeOfSlot(int slot) {
     int anchored = anchoredAt(slot);

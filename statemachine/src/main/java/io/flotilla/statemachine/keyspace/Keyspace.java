@@ -824,11 +824,6 @@ public final class Keyspace {
     return table == null ? 0 : bytes.of(table);
   }
 
-  long paddingOfSlot(int slot, long regionBytes) {
-    SlotTable table = tables[slot];
-    return table == null ? 0 : table.heap.padding().bytes(regionBytes);
-  }
-
   private List<SlotTable> tablesOf(SlotSet slots) {
     if (!allocated) {
       return List.of();

@@ -4,8 +4,6 @@ import static io.flotilla.statemachine.amplification.ReachableHeap.REGION_BYTES;
 import static io.flotilla.statemachine.apply.BudgetedShard.PLENTY;
 
 import io.flotilla.statemachine.apply.ShardStateMachine;
-import io.flotilla.statemachine.bytes.Ascii;
-import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.reply.Reply;
@@ -79,11 +77,6 @@ final class FillingReplica {
   /** The bytes by which a node admits writes. */
   long boundBytes() {
     return replica.machine().heapBound().bytes(REGION_BYTES);
-  }
-
-  /** The room that a node must have to receive the slot of this key. */
-  long slotBytes(String key) {
-    return replica.machine().moves().paddedBytesOf(HashSlot.of(Ascii.bytes(key)), REGION_BYTES);
   }
 
   /** The bytes that MEMORY USAGE reports for all keys. */

@@ -53,13 +53,6 @@ final class HeapBoundHistoryTest {
   }
 
   @Test
-  void slotIsWeighedWithItsPadding() {
-    repeat(4, i -> "RPUSH list " + HALF_REGION);
-
-    assertThat(replica.slotBytes("list")).isGreaterThan(4 << 20);
-  }
-
-  @Test
   void lookupsKeepNoLongKey() {
     run("DEL " + HALF_REGION);
     assertThat(replica.violations()).isEmpty();
