@@ -7,6 +7,7 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.diagnostics.RecentLog;
 import io.flotilla.node.metadata.HostAddresses;
+import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.node.recovery.CopyDetachment;
 import io.flotilla.node.recovery.DirectoryRecovery;
@@ -14,6 +15,7 @@ import io.flotilla.node.server.ConfigCheck;
 import io.flotilla.node.server.FullDiskDiagnosis;
 import io.flotilla.node.server.NodeExitCode;
 import io.flotilla.node.server.RunningNode;
+import io.flotilla.node.server.SettingsMapping;
 import io.flotilla.node.server.StartupException;
 import io.flotilla.node.server.StartupLog;
 import io.flotilla.proto.text.RecoveryProtocol;
@@ -117,6 +119,7 @@ public final class Main {
       return;
     }
     StartupLog.begin(config);
+    HttpEndpoint.limitConnections(SettingsMapping.descriptorPlan(config).httpSockets());
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();
     ProcessState running = new ProcessState();

@@ -9,6 +9,7 @@ import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import com.sun.net.httpserver.HttpServer;
 import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
@@ -54,6 +55,7 @@ final class ArchitectureTest {
           "consensus",
           "consistency",
           "console",
+          "descriptors",
           "diagnostics",
           "forwarding",
           "guards",
@@ -105,7 +107,7 @@ final class ArchitectureTest {
           new Library(
               "search", List.of("io.flotilla.search..", "org.apache.lucene.."), List.of("search")),
           new Library("AWS SDK", List.of("software.amazon.."), List.of("archive.store")),
-          new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls")),
+          new Library("Netty", List.of("io.netty.."), List.of("resp", "peer", "tls", "admin")),
           new Library("gRPC", List.of("io.grpc.."), List.of("admin", "rpc", "consistency", "tls")));
 
   /** A node package, with its subpackages, and the packages it must not depend on. */
@@ -234,6 +236,11 @@ final class ArchitectureTest {
     planIsPassedIn(ROOT).check(NODE);
   }
 
+  @Test
+  void everyListenerLimitsItsConnections() {
+    onlyLimitedClassesListen().check(NODE);
+  }
+
   /** Verifies that each rule can fail by running it against a small fixture that violates it. */
   @Test
   void rulesDetectViolations() throws URISyntaxException {
@@ -256,6 +263,7 @@ final class ArchitectureTest {
                 mainIsOnTop(root),
                 raftInternalsAreHidden(root),
                 onlyPlanReadsHeapSize(),
+                onlyLimitedClassesListen(),
                 planIsPassedIn(root)))
         .allMatch(rule -> rule.evaluate(fixture).hasViolation());
     assertThat(onlyKnownPackages("io.flotilla.architecture").evaluate(fixture).hasViolation())
@@ -345,6 +353,22 @@ final class ArchitectureTest {
                 .and(not(exported)))
         .because("their other classes are public only for raft and the wiring")
         .allowEmptyShould(false);
+  }
+
+  /** The classes in the second line only test whether a port is free. */
+  private static ArchRule onlyLimitedClassesListen() {
+    return noClasses()
+        .that()
+        .haveNameNotMatching(
+            ".*[.](EventLoops|RespServer|PeerMesh|AdminServer|GrpcTls|GrpcListener|HttpEndpoint"
+                + "|RaftHost|ResourceStack|FreePort|AotTrainingRun|ReloadingSslContext[$].*)")
+        .should()
+        .dependOnClassesThat()
+        .haveNameMatching(".*(ServerSocket|ServerSocketChannel|ServerBootstrap|ServerBuilder)")
+        .orShould()
+        .dependOnClassesThat()
+        .areAssignableTo(HttpServer.class)
+        .because("a listener needs a share in DescriptorPlan, and a port in OpenFilesTest");
   }
 
   /** The other exceptions report the size, or compare it with a JVM flag. */

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
+import com.sun.management.UnixOperatingSystemMXBean;
 import io.flotilla.search.index.DocumentCostException;
 import io.flotilla.search.index.IndexResources;
 import io.flotilla.search.index.IndexStats;
@@ -21,9 +22,12 @@ import io.flotilla.statemachine.datatypes.HashValue;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.testing.TestSeed;
 import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.Arrays;
+import java.util.HexFormat;
 import java.util.List;
 import java.util.Random;
 import java.util.concurrent.ExecutorService;
@@ -333,6 +337,32 @@ final class LuceneIndexTest {
     assertThat(index.stats())
         .extracting(IndexStats::documents, IndexStats::failures)
         .containsExactly(1L, 1L);
+  }
+
+  @Test
+  void unflushedIndexesKeepALimitedNumberOfFilesOpen() throws IOException {
+    var system = (UnixOperatingSystemMXBean) ManagementFactory.getOperatingSystemMXBean();
+    resources.close();
+    resources = new IndexResources(IndexingHeap.of(1 << 30), mergesPaused::get);
+    List<LuceneIndex> indexes = new ArrayList<>(List.of(index));
+    byte[] noise = new byte[1 << 19];
+    random.nextBytes(noise);
+    String large = HexFormat.of().formatHex(noise);
+    long before = system.getOpenFileDescriptorCount();
+    try {
+      for (int i = 0; i < 60; i++) {
+        index = LuceneIndex.open(directory.resolve("index" + i), definition, resources);
+        indexes.add(index);
+        put("large", "other", large);
+        maintain(1); // After a large segment, the next is written to disk.
+        put("small", "t", "x");
+      }
+
+      assertThat(system.getOpenFileDescriptorCount() - before).isBetween(24L, 128L);
+      assertThat(search("FT.SEARCH i @t:{x} NOCONTENT")).containsExactly("1", "small");
+    } finally {
+      indexes.forEach(LuceneIndex::abort);
+    }
   }
 
   @Test

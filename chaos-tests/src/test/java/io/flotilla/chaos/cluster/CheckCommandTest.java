@@ -27,7 +27,8 @@ final class CheckCommandTest {
           .containsPattern("zones +failure +n1,n2,n3 +shard 0 loses its quorum with host")
           .containsPattern("members +pass")
           .containsPattern("memory .* a heap of [1-9]")
-          .containsPattern("open-files .* the limit is [1-9]\\d+; 10000 clients")
+          .containsPattern(
+              "open-files .* the limit is [1-9]\\d+; the node needs 1\\d{4}, and maxclients")
           .containsPattern("tls +failure +n1,n2,n3 +tls.clients is off, tls.nodes is off")
           .containsPattern("passwords +failure +n1,n2,n3 +no password for 1 user")
           .containsPattern("token +failure")

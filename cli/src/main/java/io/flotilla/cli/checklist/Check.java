@@ -17,7 +17,7 @@ public enum Check {
   MEMORY("memory.md#size-the-heap"),
   DISK("production.md#disk"),
   FSYNC("production.md#disk"),
-  OPEN_FILES("production.md#checklist"),
+  OPEN_FILES("production.md#open-files"),
   MAPPINGS("memory.md#search-indexes"),
   TLS("security.md#tls"),
   CERTIFICATES("security.md#renew-certificates"),

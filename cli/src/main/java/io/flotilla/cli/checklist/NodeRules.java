@@ -40,9 +40,6 @@ final class NodeRules {
   /** From this latency on, a node can count as unfit to lead. */
   private static final int SLOW_FSYNC_MILLIS = 50;
 
-  /** For libraries, logs, snapshots, links and connections that are not clients. */
-  private static final int RESERVED_FILES = 1024;
-
   /** Twice what open search indexes may take. */
   private static final int MIN_MAPPINGS = 32_768;
 
@@ -170,14 +167,13 @@ final class NodeRules {
 
   static Finding openFiles(NodeStatus node) {
     NodeEnvironment host = node.getEnvironment();
-    long needed = (long) host.getMaxClients() + RESERVED_FILES;
-    if (host.getMaxOpenFiles() == 0) {
-      return Finding.unknown(
-          "the system reports no limit", "Compare ulimit -Hn with " + needed + ".");
+    long needed = host.getNeededOpenFiles();
+    if (needed == 0) {
+      return Finding.unknown("the node does not report the files that it needs", "Upgrade it.");
     }
     String detail =
-        "the limit is %d; %d clients need %d"
-            .formatted(host.getMaxOpenFiles(), host.getMaxClients(), needed);
+        "the limit is %d; the node needs %d, and maxclients is %d"
+            .formatted(host.getMaxOpenFiles(), needed, host.getMaxClients());
     return host.getMaxOpenFiles() >= needed
         ? Finding.pass(detail)
         : Finding.failure(

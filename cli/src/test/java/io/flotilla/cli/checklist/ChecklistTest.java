@@ -33,6 +33,7 @@ final class ChecklistTest {
       environment {
         memory_limit_bytes: 4294967296 memory_needed_bytes: 3221225472 data_bytes: 536870912
         file_system: 'ext4' fsync_millis: %1$d max_open_files: 65536 max_clients: 10000
+        needed_open_files: 11024
         max_mappings: 65530 tls_clients: 'required' tls_nodes: 'required'
         certificate_seconds_left: 8640000 token_required: true
       }
@@ -116,9 +117,9 @@ final class ChecklistTest {
           FSYNC        | FAILURE | environment { fsync_millis: 50 }                  | 50 ms or more
           FSYNC        | UNKNOWN | environment { fsync_millis: -1 }                  | not measured
           OPEN_FILES   | PASS    | environment { max_open_files: 11024 }             | is 11024
-          OPEN_FILES   | FAILURE | environment { max_open_files: 11023 }             | need 11024
-          OPEN_FILES   | FAILURE | environment { max_clients: 65000 }                | need 66024
-          OPEN_FILES   | UNKNOWN | environment { max_open_files: 0 }                 | no limit
+          OPEN_FILES   | FAILURE | environment { max_open_files: 11023 }             | needs 11024
+          OPEN_FILES   | FAILURE | environment { needed_open_files: 66024 }          | needs 66024
+          OPEN_FILES   | UNKNOWN | environment { needed_open_files: 0 }              | not report
           MAPPINGS     | FAILURE | environment { max_mappings: 20000 }               | 20000, below
           MAPPINGS     | UNKNOWN | environment { max_mappings: 0 }                   | cannot read
           TLS          | FAILURE | environment { tls_clients: 'accepted' }           | clients is accepted

@@ -1,7 +1,9 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
+import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.resp.RequestLimits;
 import io.flotilla.node.rpc.ClusterClients;
 import io.flotilla.node.rpc.GrpcNodeClient;
@@ -9,6 +11,7 @@ import io.flotilla.node.rpc.LocalNode;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.GrpcTls;
 import io.flotilla.node.tls.PortTls;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.proto.peer.CallingNode;
 import io.grpc.BindableService;
 import io.grpc.Grpc;
@@ -30,6 +33,7 @@ import java.util.function.Function;
 /** gRPC server that hosts the admin service and the node-to-node RPCs on one port. */
 public final class AdminServer implements AutoCloseable {
 
+  private final EventLoops loops = new EventLoops(WorkQueue.halfOfCores(), "admin-sockets");
   private final Server server;
 
   /**
@@ -46,12 +50,16 @@ public final class AdminServer implements AutoCloseable {
       List<BindableService> more,
       ExecutorService executor,
       PortTls tls,
-      HeapPlan heap) {
+      HeapPlan heap,
+      ConnectionLimit connections) {
     // An import message may contain one element of the maximum size that a client can write.
     int elementBytes =
         (int) Math.min(RequestLimits.DEFAULT_MAX_BULK_BYTES, heap.bytes(HeapShare.REQUESTS));
     NettyServerBuilder b =
         NettyServerBuilder.forAddress(bind)
+            .bossEventLoopGroup(loops.group())
+            .workerEventLoopGroup(loops.group())
+            .channelFactory(loops.nodeListener(connections))
             .executor(executor)
             .maxInboundMessageSize(GrpcNodeClient.MAX_MESSAGE_BYTES + elementBytes)
             .addService(admin)
@@ -71,7 +79,12 @@ public final class AdminServer implements AutoCloseable {
 
   /** Starts listening; fails if the port cannot be bound. */
   public void start() throws IOException {
-    server.start();
+    try {
+      server.start();
+    } catch (IOException e) {
+      loops.close();
+      throw e;
+    }
   }
 
   /** Stops the server, giving in-flight calls a moment to finish. */
@@ -85,6 +98,8 @@ public final class AdminServer implements AutoCloseable {
     } catch (InterruptedException e) {
       server.shutdownNow();
       Thread.currentThread().interrupt();
+    } finally {
+      loops.close();
     }
   }
 

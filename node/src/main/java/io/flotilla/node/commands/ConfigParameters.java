@@ -8,6 +8,7 @@ import static io.flotilla.statemachine.settings.ValueSyntax.memory;
 
 import io.flotilla.node.config.LogLevel;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.descriptors.DescriptorPlan;
 import io.flotilla.node.logging.LogOutput;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.session.ClientMemoryLimit;
@@ -93,6 +94,7 @@ public final class ConfigParameters {
   }
 
   static final String REQUIREPASS = "requirepass";
+  private static final String MAX_CLIENTS = "maxclients";
   private static final String MIN_REPLICAS = "min-replicas-to-write";
 
   private record Parameter(ValueSyntax type, Kind kind) {}
@@ -132,7 +134,7 @@ public final class ConfigParameters {
         new Parameter(
             choice("debug", "verbose", "notice", "warning", "nothing"), new Kind.Logging()));
     local(
-        "maxclients",
+        MAX_CLIENTS,
         integer(1, INT_MAX),
         s -> "" + s.maxClients(),
         (s, v) -> s.withMaxClients((int) number(v)));
@@ -397,10 +399,21 @@ public final class ConfigParameters {
     if (mainName(name).equals(MIN_REPLICAS)) {
       requireWithinQuorum(context.router().table().view(), number(normalized));
     }
+    if (name.equals(MAX_CLIENTS)) {
+      requireWithinOpenFiles(context.descriptors().plan(), number(normalized));
+    }
     if (scope(name) == Scope.IGNORED && !normalized.equals(value(context, name))) {
       ignored.changed(name);
     }
     return normalized;
+  }
+
+  private static void requireWithinOpenFiles(DescriptorPlan plan, long clients) throws BadValue {
+    if (clients > plan.maxClients()) {
+      throw new BadValue(
+          "The operating system is not able to handle the specified number of clients, try with "
+              + plan.maxClients());
+    }
   }
 
   /** Accepts only as many replicas as every write already reaches besides its leader. */

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.session.AtomicReads;
@@ -28,6 +29,8 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
   private static final Reply NO_KEY = new Reply.Simple("NOKEY");
   private static final Reply NO_MEMORY =
       Reply.error("OOM the keys of MIGRATE do not fit in the node's request memory");
+  private static final Reply NO_SOCKET =
+      Reply.error("IOERR error or timeout connecting to the client");
   private static final Reply NO_MOVE =
       Reply.error(
           "ERR MIGRATE is not supported on Flotilla without COPY: neither server could guarantee a key in"
@@ -127,6 +130,11 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
       done.accept(NO_MEMORY);
       return;
     }
+    ConnectionLimit.Permit socket = session.context().descriptors().clients().tryAcquire();
+    if (socket == null) {
+      done.accept(NO_SOCKET);
+      return;
+    }
     memory.add(bytes);
     MigrateTarget target = new MigrateTarget(options);
     Transfer transfer = session.feature(Transfer.class, unused -> new Transfer());
@@ -135,6 +143,7 @@ record MigrateRunner(CommandRunner slotMove) implements CommandRunner {
         .name("migrate")
         .start(() -> {
           Reply reply = target.send(restores);
+          socket.release();
           session
               .connection()
               .loop()

@@ -39,6 +39,11 @@ public final class HttpEndpoint implements AutoCloseable {
     String notReadyReason();
   }
 
+  /** Limits the connections of every endpoint in this process. Call before the first is created. */
+  public static void limitConnections(int max) {
+    System.setProperty("jdk.httpserver.maxConnections", Integer.toString(max));
+  }
+
   /** Starts listening; fails if the port cannot be bound. */
   public HttpEndpoint(
       InetSocketAddress bind,

@@ -1,5 +1,6 @@
 package io.flotilla.node.peer;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.timing.MajorityClock;
@@ -130,11 +131,11 @@ public final class PeerMesh implements AutoCloseable {
     this.loop = loops.homeEventLoop();
   }
 
-  private void listen(InetSocketAddress address) throws IOException {
+  private void listen(InetSocketAddress address, ConnectionLimit connections) throws IOException {
     var bound =
         new ServerBootstrap()
             .group(loop)
-            .channel(loops.listener())
+            .channelFactory(loops.nodeListener(connections))
             .option(ChannelOption.SO_REUSEADDR, true)
             .option(ChannelOption.AUTO_READ, false)
             .childOption(ChannelOption.TCP_NODELAY, true)
@@ -185,7 +186,8 @@ public final class PeerMesh implements AutoCloseable {
       int maxEntryBytes,
       PortTls tls,
       ClusterSecret secret,
-      HistoryCheck history)
+      HistoryCheck history,
+      ConnectionLimit connections)
       throws IOException {
     PeerMesh mesh =
         new PeerMesh(
@@ -194,7 +196,7 @@ public final class PeerMesh implements AutoCloseable {
             tls,
             frameBytesMax,
             "link");
-    mesh.listen(address);
+    mesh.listen(address, connections);
     return mesh;
   }
 

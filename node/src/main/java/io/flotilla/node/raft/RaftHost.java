@@ -17,7 +17,7 @@ import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.raft.storage.RetentionBudget;
 import io.flotilla.node.raft.transport.FollowerSelector;
-import io.flotilla.node.raft.transport.GrpcAuthentication;
+import io.flotilla.node.raft.transport.GrpcListener;
 import io.flotilla.node.raft.transport.LinkedTransport;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.timing.Activity;
@@ -198,7 +198,7 @@ public final class RaftHost implements AutoCloseable {
             .setServerId(requests.peerId())
             .setParameters(
                 links == null
-                    ? GrpcAuthentication.install(options.secret())
+                    ? GrpcListener.parameters(options.secret(), options.connections())
                     : LinkedTransport.parameters(links, address))
             .setProperties(
                 RatisSettings.properties(

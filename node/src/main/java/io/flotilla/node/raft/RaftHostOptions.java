@@ -2,6 +2,7 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.KnownCommits;
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.raft.storage.LoadProgress;
 import io.flotilla.node.raft.transport.RaftLinks;
 import io.flotilla.node.tls.ClusterSecret;
@@ -28,6 +29,7 @@ import org.jspecify.annotations.Nullable;
  *     remaining files are deleted unread
  * @param knownCommits the entries that no leader may replace
  * @param secret for Ratis's gRPC; the links authenticate on their own
+ * @param connections the limit for Ratis's gRPC; the links have their own
  * @param quarantineDamaged whether a damaged replica is quarantined; otherwise opening fails
  * @param held the groups that count this node, whose replicas are damaged if they are missing
  * @param progress receives the stages of opening
@@ -45,6 +47,7 @@ public record RaftHostOptions(
     Set<GroupId> leaving,
     KnownCommits knownCommits,
     ClusterSecret secret,
+    ConnectionLimit connections,
     boolean quarantineDamaged,
     Set<GroupId> held,
     LoadProgress progress,
@@ -82,6 +85,7 @@ public record RaftHostOptions(
         Set.of(),
         KnownCommits.NONE,
         ClusterSecret.NONE,
+        new ConnectionLimit("raft", () -> Integer.MAX_VALUE),
         false,
         Set.of(),
         new LoadProgress(),

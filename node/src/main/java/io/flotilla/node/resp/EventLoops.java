@@ -1,6 +1,8 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.netty.channel.ChannelFactory;
 import io.netty.channel.EventLoop;
 import io.netty.channel.MultiThreadIoEventLoopGroup;
 import io.netty.channel.ServerChannel;
@@ -38,14 +40,23 @@ public final class EventLoops implements AutoCloseable {
     this(count, SocketTransport.preferred());
   }
 
+  /** Creates threads with this name for a server that does not share those of the clients. */
+  public EventLoops(int count, String name) {
+    this(count, SocketTransport.preferred(), name);
+  }
+
   /** Creates the threads for the given transport, which must be available. */
   public EventLoops(int count, SocketTransport transport) {
+    this(count, transport, "sockets");
+  }
+
+  private EventLoops(int count, SocketTransport transport, String name) {
     this.epoll = transport == SocketTransport.EPOLL;
     this.count = count;
     this.group =
         new MultiThreadIoEventLoopGroup(
             count,
-            new DefaultThreadFactory("sockets"),
+            new DefaultThreadFactory(name),
             epoll ? EpollIoHandler.newFactory() : NioIoHandler.newFactory());
     this.first = group.next();
   }
@@ -64,7 +75,8 @@ public final class EventLoops implements AutoCloseable {
     return loops.computeIfAbsent(eventLoop, NettyLoop::new);
   }
 
-  MultiThreadIoEventLoopGroup group() {
+  /** All loops, as a Netty group. */
+  public MultiThreadIoEventLoopGroup group() {
     return group;
   }
 
@@ -81,9 +93,20 @@ public final class EventLoops implements AutoCloseable {
     return epoll;
   }
 
-  /** The server channel class for these loops. */
-  public Class<? extends ServerChannel> listener() {
-    return epoll ? EpollServerSocketChannel.class : NioServerSocketChannel.class;
+  /** Creates a listener for Redis clients, whose pools may keep connections that send nothing. */
+  ChannelFactory<ServerChannel> clientListener(ConnectionLimit limit) {
+    return () -> listener(new LimitedAccepts(limit, /* closesSilent= */ false));
+  }
+
+  /** Creates a listener for nodes and tools. */
+  public ChannelFactory<ServerChannel> nodeListener(ConnectionLimit limit) {
+    return () -> listener(new LimitedAccepts(limit, /* closesSilent= */ true));
+  }
+
+  private ServerChannel listener(LimitedAccepts accepts) {
+    ServerChannel listener = epoll ? new EpollServerSocketChannel() : new NioServerSocketChannel();
+    listener.pipeline().addFirst(accepts);
+    return listener;
   }
 
   /** The client channel class for these loops. */

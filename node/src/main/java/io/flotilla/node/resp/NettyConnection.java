@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.work.WorkQueue;
 import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -17,6 +18,7 @@ import java.io.UncheckedIOException;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
 import java.util.Objects;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLException;
@@ -46,6 +48,10 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
    * last reply.
    */
   private static final long LINGER_MILLIS = 1000;
+
+  /** A connection has at most one task here, for which the request's memory is reserved. */
+  private static final Executor HUGE_ALLOCATIONS =
+      new WorkQueue("huge-argument", WorkQueue.halfOfCores(), 0).continuations();
 
   /**
    * How long a half-closed connection waits for its next reply: longer than any request can be in
@@ -417,17 +423,14 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
       return;
     }
     growing = true;
-    Thread.ofPlatform()
-        .daemon()
-        .name("flotilla-huge-argument")
-        .start(() -> {
-          byte[] grown = growth.get();
-          loop.execute(() -> {
-            growing = false;
-            decoder.grown(grown);
-            pumpAndFlush();
-          });
-        });
+    HUGE_ALLOCATIONS.execute(() -> {
+      byte[] grown = growth.get();
+      loop.execute(() -> {
+        growing = false;
+        decoder.grown(grown);
+        pumpAndFlush();
+      });
+    });
   }
 
   private boolean mayDecode() {

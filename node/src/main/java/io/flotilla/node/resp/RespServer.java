@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.tls.PortTls;
 import io.netty.bootstrap.ServerBootstrap;
 import io.netty.buffer.PooledByteBufAllocator;
@@ -52,6 +53,7 @@ public final class RespServer implements AutoCloseable {
    * @param authenticated whether clients start out authenticated
    * @param sockets the settings that can change at run time
    * @param tls whether plain or encrypted connections are accepted
+   * @param connections the limit on sockets, beyond which they are closed without a reply
    */
   public record Options(
       InetSocketAddress address,
@@ -61,7 +63,8 @@ public final class RespServer implements AutoCloseable {
       ReplyMemoryLimit replies,
       boolean authenticated,
       SocketSettings sockets,
-      PortTls tls) {}
+      PortTls tls,
+      ConnectionLimit connections) {}
 
   private final Options options;
   private final Sessions sessions;
@@ -79,7 +82,7 @@ public final class RespServer implements AutoCloseable {
     ServerBootstrap bootstrap =
         new ServerBootstrap()
             .group(loops.group())
-            .channel(loops.listener())
+            .channelFactory(loops.clientListener(options.connections()))
             .option(ChannelOption.SO_BACKLOG, BACKLOG)
             .option(ChannelOption.SO_REUSEADDR, true)
             .option(ChannelOption.RECVBUF_ALLOCATOR, new BatchedAccepts())

@@ -20,6 +20,8 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.consensus.GroupId;
+import io.flotilla.node.descriptors.DescriptorPlan;
+import io.flotilla.node.descriptors.Descriptors;
 import io.flotilla.node.forwarding.Admission;
 import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.forwarding.RunMemory;
@@ -81,12 +83,15 @@ import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Server for Redis clients: the listener, its sessions, and the event loops they share with peer
  * connections.
  */
 final class ClientServer {
+  private static final Logger log = LoggerFactory.getLogger(ClientServer.class);
 
   private final ClusterUsers users;
   private final CommandTable table;
@@ -131,7 +136,8 @@ final class ClientServer {
       ClientRegistry connections,
       SlotLoad slotLoad,
       ClusterClients rpc,
-      HeapPlan heap)
+      HeapPlan heap,
+      Descriptors descriptors)
       throws ConfigException {
     this.config = config;
     this.nodeInfo = nodeInfo;
@@ -211,10 +217,36 @@ final class ClientServer {
                 .withMaxTransactionBytes(limits.maxRequestBytes()),
             System::nanoTime,
             rpc.clock()::nowMillis,
-            heap);
+            heap,
+            descriptors);
+    setFilesAside(1, 1);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
     catchUp = new MetadataCatchUp(views, () -> barrier(node.member()));
     sessionContext.checkMetadataWith(catchUp::isDone);
+  }
+
+  /** Sets files aside for this many nodes and local replicas, and lowers maxclients to the rest. */
+  void setFilesAside(int nodes, int replicas) {
+    sessionContext.descriptors().cover(nodes, replicas);
+    if (sessionContext.settings().maxClients() > sessionContext.descriptors().plan().maxClients()) {
+      sessionContext.settings(this::withinOpenFiles);
+    }
+  }
+
+  private SessionSettings withinOpenFiles(SessionSettings settings) {
+    DescriptorPlan plan = sessionContext.descriptors().plan();
+    if (settings.maxClients() <= plan.maxClients()) {
+      return settings;
+    }
+    int wanted = Math.max(settings.maxClients(), plan.configuredClients());
+    log.warn(
+        "maxclients has been reduced to {} because the limit on open files is {}. For {} clients,"
+            + " raise the limit to at least {} (ulimit -n, or LimitNOFILE in systemd)",
+        plan.maxClients(),
+        plan.limit(),
+        wanted,
+        plan.neededFiles(wanted));
+    return settings.withMaxClients(plan.maxClients());
   }
 
   /**
@@ -284,7 +316,8 @@ final class ClientServer {
         sessionContext.replyMemory(),
         !hasPasswordFile,
         sockets,
-        probes.before(tls.clients()));
+        probes.before(tls.clients()),
+        sessionContext.descriptors().clients());
   }
 
   private ProtectedMode protect(

@@ -1,8 +1,8 @@
 package io.flotilla.node.server;
 
-import com.sun.management.UnixOperatingSystemMXBean;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.descriptors.DescriptorPlan;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.DiskProbe;
 import io.flotilla.node.guards.NodeMemory;
@@ -12,7 +12,6 @@ import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.admin.NodeEnvironment;
 import io.flotilla.proto.nodes.LocalStatusResponse.LocalIndex;
 import java.io.IOException;
-import java.lang.management.ManagementFactory;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
@@ -37,6 +36,8 @@ record EnvironmentReporter(
 
   NodeEnvironment report(List<LocalIndex> indexes) {
     boolean needsCertificate = tls.requiresClientCertificates();
+    DescriptorPlan files = clients.sessionContext().descriptors().plan();
+    int maxClients = clients.sessionContext().settings().maxClients();
     return NodeEnvironment.newBuilder()
         .setMemoryLimitBytes(process.limitBytes())
         .setMemoryNeededBytes(process.neededBytes())
@@ -44,9 +45,10 @@ record EnvironmentReporter(
         .setIndexBytes(indexes.stream().mapToLong(index -> index.getStatus().getFileBytes()).sum())
         .setFileSystem(disk.fileSystem())
         .setFsyncMillis(probe.recentMillis().orElse(-1))
-        .setMaxOpenFiles(maxOpenFiles())
+        .setMaxOpenFiles(files.limit())
+        .setNeededOpenFiles(files.neededFiles(Math.max(maxClients, files.configuredClients())))
         .setMaxMappings(maxMappings())
-        .setMaxClients(clients.sessionContext().settings().maxClients())
+        .setMaxClients(maxClients)
         .setTlsClients(config.of(ConfigKeys.TLS_CLIENTS).name().toLowerCase(Locale.ROOT))
         .setTlsNodes(config.of(ConfigKeys.TLS_NODES).name().toLowerCase(Locale.ROOT))
         .setCertificateSecondsLeft(certificateSecondsLeft())
@@ -66,15 +68,6 @@ record EnvironmentReporter(
     }
     long seconds = tls.expiresSeconds() - Instant.now().getEpochSecond();
     return seconds == 0 ? -1 : seconds;
-  }
-
-  /** The JVM has raised the soft limit to the hard one, and reports no limit as -1. */
-  private static long maxOpenFiles() {
-    if (ManagementFactory.getOperatingSystemMXBean() instanceof UnixOperatingSystemMXBean unix) {
-      long limit = unix.getMaxFileDescriptorCount();
-      return limit < 0 ? Integer.MAX_VALUE : limit;
-    }
-    return 0;
   }
 
   /** Reads lines, because this file ends after the first read, which must therefore be buffered. */

@@ -19,6 +19,8 @@ import io.flotilla.node.config.RaftTransport;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consistency.DivergenceDetector;
 import io.flotilla.node.console.HistoryBuffer;
+import io.flotilla.node.descriptors.ConnectionLimit;
+import io.flotilla.node.descriptors.Descriptors;
 import io.flotilla.node.diagnostics.NodeDiagnostics;
 import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.guards.DiskAdmission;
@@ -31,6 +33,7 @@ import io.flotilla.node.guards.ReplicaReadiness;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.ProcessMemory;
 import io.flotilla.node.metadata.ClusterJoin;
+import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metadata.HostAddresses;
@@ -157,6 +160,7 @@ public final class RunningNode implements AutoCloseable {
   private final MajorityClock clock =
       new MajorityClock(Clocks.SYSTEM.nanoTime(), Clocks.SYSTEM.wallMillis());
   private final SlotLoad slotLoad = new SlotLoad();
+  private final Descriptors descriptors;
   private final DataDirectory directory;
   private final Node self;
   private final GrpcNodeClient nodeClient;
@@ -260,6 +264,8 @@ public final class RunningNode implements AutoCloseable {
           resources.push(
               DataDirectory.open(
                   config.of(ConfigKeys.NODE_DIRECTORY), ConfigCheck.nodeName(config)));
+      descriptors = new Descriptors(SettingsMapping.descriptorPlan(config));
+      descriptors.cover(1, directory.groups().size());
       self = SettingsMapping.self(config, directory.nodeId());
       disk =
           new DiskGuard(
@@ -473,7 +479,8 @@ public final class RunningNode implements AutoCloseable {
                       admin, new ClockRpcClient(rpc), new LocalClockHandler(member, views)::reset)),
               calls,
               tls.admin(),
-              heap);
+              heap,
+              descriptors.admin());
       console = new NodeConsole(config, sources, history, admin.consoleSource());
       periodicTasks =
           new PeriodicTasks(
@@ -519,7 +526,8 @@ public final class RunningNode implements AutoCloseable {
                 connections,
                 slotLoad,
                 rpc,
-                heap));
+                heap,
+                descriptors));
   }
 
   /** The Sentinel port is protected even in a cluster that is older than protected mode. */
@@ -586,12 +594,15 @@ public final class RunningNode implements AutoCloseable {
     GroupId metadataId = ReplicaRegistry.groupId(membership.getMetadataGroupId());
     secret.onFeatureLevel(membership.getFeatureLevel());
     views.subscribe(view -> secret.onFeatureLevel(view.featureLevel()));
+    clientServer.setFilesAside(membership.getKnownNodesCount(), directory.groups().size());
+    views.subscribe(view -> clientServer.setFilesAside(view.nodes().size(), replicasIn(view)));
     DirectoryHistory history =
         peers.copyGuard().openHistory(SettingsMapping.addressHash(config), shutdown::stopUntrusted);
     requireTrusted(history);
     PeerMesh peerMesh =
         mesh(
             ConfigKeys.LISTEN_PEER,
+            descriptors.peer(),
             membership,
             history,
             PeerMesh.FRAME_BYTES_MAX,
@@ -734,6 +745,12 @@ public final class RunningNode implements AutoCloseable {
         System.currentTimeMillis() - state.startedMillis());
   }
 
+  /** Counts this node's replicas, and one of the metadata group. */
+  private int replicasIn(ClusterView view) {
+    NodeId id = directory.nodeId();
+    return 1 + (int) view.shards().stream().filter(shard -> shard.replicas().contains(id)).count();
+  }
+
   private static void requireTrusted(DirectoryHistory history) throws StartupException {
     if (history.isRejected()) {
       throw new StartupException(NodeExitCode.CORRUPT_STORAGE, history.rejection(), null);
@@ -836,6 +853,7 @@ public final class RunningNode implements AutoCloseable {
             ? peers.raftLinks(
                 mesh(
                     ConfigKeys.LISTEN_RAFT,
+                    descriptors.raft(),
                     membership,
                     history,
                     RaftHost.messageBytesMax(raftSettings),
@@ -853,6 +871,7 @@ public final class RunningNode implements AutoCloseable {
                       raftLinks)
                   .withFirstLeaders(ReplicaRegistry.firstLeaders(membership))
                   .withSecret(secret)
+                  .withConnections(descriptors.raft())
                   .withProgress(state.loadProgress())
                   .withKnownCommits(history)
                   .withRetainedFrom(archive.retainedFrom(shards))
@@ -879,6 +898,7 @@ public final class RunningNode implements AutoCloseable {
 
   private PeerMesh mesh(
       ConfigKey<HostPort> listen,
+      ConnectionLimit limit,
       Membership membership,
       DirectoryHistory history,
       int frameBytesMax,
@@ -897,7 +917,8 @@ public final class RunningNode implements AutoCloseable {
                     entryBytesMax,
                     tls.peers(),
                     secret,
-                    history)
+                    history,
+                    limit)
                 .withHosts(hosts)
                 .withClock(clock));
   }

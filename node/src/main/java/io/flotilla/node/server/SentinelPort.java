@@ -69,7 +69,7 @@ final class SentinelPort implements AutoCloseable {
         new Sentinel.Settings(
             config.of(ConfigKeys.SENTINEL_NAMES),
             config.secret(ConfigKeys.SENTINEL_PASSWORD_FILE),
-            config.of(ConfigKeys.CLIENT_MAX_CONNECTIONS),
+            clients.sessionContext().settings().maxClients(),
             address.port());
     RespServer.Options shared = clients.options(address, tls);
     options =
@@ -81,7 +81,8 @@ final class SentinelPort implements AutoCloseable {
             shared.replies(),
             settings.password() == null,
             shared.sockets(),
-            shared.tls());
+            shared.tls(),
+            shared.connections());
   }
 
   /** Starts following the monitor, which must not have ticked yet. */

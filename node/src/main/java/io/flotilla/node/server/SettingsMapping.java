@@ -4,6 +4,7 @@ import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.RaftTransport;
+import io.flotilla.node.descriptors.DescriptorPlan;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
 import io.flotilla.node.metadata.ClusterJoin;
@@ -75,6 +76,12 @@ public final class SettingsMapping {
             valueBytesMax(config) + COMMAND_MARGIN_BYTES,
             RequestLimits.DEFAULT_MAX_REQUEST_BYTES,
             totalBytesMax));
+  }
+
+  /** Returns the division of this process's file descriptors, before it knows its cluster. */
+  public static DescriptorPlan descriptorPlan(NodeConfig config) {
+    return DescriptorPlan.ofProcess(
+        config.of(ConfigKeys.CLIENT_MAX_CONNECTIONS), ClientServer.eventLoopCount(config));
   }
 
   /** Returns settings that can read the logs of any cluster. */

@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.descriptors.Descriptors;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
@@ -43,6 +44,7 @@ public final class SessionContext implements RespServer.Sessions {
   }
 
   private final MemoryPool pool;
+  private final Descriptors descriptors;
   private final CommandRegistry registry;
   private final Router router;
   private final Listings listings;
@@ -89,7 +91,9 @@ public final class SessionContext implements RespServer.Sessions {
       SessionSettings settings,
       LongSupplier nanoTime,
       LongSupplier wallMillis,
-      HeapPlan heap) {
+      HeapPlan heap,
+      Descriptors descriptors) {
+    this.descriptors = descriptors;
     this.pool = heap.pool();
     this.clients = clients;
     this.slotLoad = slotLoad;
@@ -170,6 +174,11 @@ public final class SessionContext implements RespServer.Sessions {
   /** The node's memory pool. */
   public MemoryPool pool() {
     return pool;
+  }
+
+  /** The division of the node's file descriptors. */
+  public Descriptors descriptors() {
+    return descriptors;
   }
 
   /** The slot router. */

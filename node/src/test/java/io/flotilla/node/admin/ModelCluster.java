@@ -5,6 +5,7 @@ import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consistency.ConsistencyCheckStats;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.ClusterView.Endpoint;
@@ -326,7 +327,8 @@ final class ModelCluster implements AutoCloseable {
               List.of(),
               executor,
               PortTls.PLAIN,
-              HeapPlan.ofProcess());
+              HeapPlan.ofProcess(),
+              TestDescriptors.ample().admin());
       server.start();
     }
 

@@ -3,6 +3,7 @@ package io.flotilla.node.commands;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.resp.RequestMemoryLimit;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.node.session.TestNode;
@@ -10,6 +11,7 @@ import java.io.IOException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -40,6 +42,24 @@ final class MigrateCopyTest {
     client.expectNext("OK").expectNext("2");
     target.expect("STRLEN {k}b", "300001").expect("TTL {k}b", "-1").expect("PERSIST {k}a", "1");
     client.expect(migrate + "{k}a 0 60000 COPY", "NOKEY");
+  }
+
+  @Test
+  void socketToTheTargetCountsAmongThoseOfClients() {
+    client.expect("SET a 1", "OK");
+    ConnectionLimit sockets = node.context.descriptors().clients();
+    ConnectionLimit.Permit other = Objects.requireNonNull(sockets.tryAcquire());
+    while (sockets.tryAcquire() != null) {
+      // Other clients take the remaining sockets.
+    }
+
+    client.expect(
+        migrate + "a 0 60000 COPY", "(error) IOERR error or timeout connecting to the client");
+
+    other.release();
+    client
+        .expect(migrate + "a 0 60000 COPY", "OK")
+        .expect(migrate + "a 0 60000 COPY REPLACE", "OK");
   }
 
   @Test

@@ -2,6 +2,7 @@ package io.flotilla.node.peer;
 
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.PeerAddressBook;
 import io.flotilla.node.metadata.PeerAddressBook.NodeAddresses;
@@ -93,7 +94,8 @@ final class AddressGossipFramesTest {
             0,
             PortTls.PLAIN,
             ClusterSecret.NONE,
-            HistoryCheck.NONE)
+            HistoryCheck.NONE,
+            TestDescriptors.ample().peer())
         .accept();
   }
 

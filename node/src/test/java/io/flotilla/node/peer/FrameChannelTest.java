@@ -6,6 +6,7 @@ import ch.qos.logback.classic.Level;
 import ch.qos.logback.classic.Logger;
 import ch.qos.logback.classic.spi.ILoggingEvent;
 import ch.qos.logback.core.read.ListAppender;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.HandshakeTimeout;
@@ -110,6 +111,7 @@ final class FrameChannelTest {
         0,
         PortTls.PLAIN,
         ClusterSecret.NONE,
-        HistoryCheck.NONE);
+        HistoryCheck.NONE,
+        TestDescriptors.ample().peer());
   }
 }

@@ -3,6 +3,7 @@ package io.flotilla.node.peer;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.guards.ClientPortProbe.Outcome;
 import io.flotilla.node.guards.FaultReport.Port;
 import io.flotilla.node.resp.EventLoops;
@@ -196,7 +197,8 @@ final class PeerCallsTest {
             0,
             tls,
             ClusterSecret.NONE,
-            HistoryCheck.NONE)
+            HistoryCheck.NONE,
+            TestDescriptors.ample().peer())
         .accept();
   }
 }

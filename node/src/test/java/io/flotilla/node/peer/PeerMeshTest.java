@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
 import io.flotilla.node.config.PeerAuthentication;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.resp.EventLoops;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.PortTls;
@@ -80,7 +81,8 @@ final class PeerMeshTest {
             maxEntryBytes,
             PortTls.PLAIN,
             secret,
-            HistoryCheck.NONE);
+            HistoryCheck.NONE,
+            TestDescriptors.ample().peer());
     meshes.add(mesh);
     return mesh;
   }

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.PeerAuthentication;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metadata.PeerAddressBook;
 import io.flotilla.node.resp.EventLoops;
@@ -61,7 +62,8 @@ final class StaleDnsTest {
                   0,
                   PortTls.PLAIN,
                   new ClusterSecret(List.of(token), PeerAuthentication.ACCEPTED),
-                  HistoryCheck.NONE)
+                  HistoryCheck.NONE,
+                  TestDescriptors.ample().peer())
               .withHosts(new HostAddresses(dns));
       meshes.add(mesh);
       Endpoint at = Endpoint.newBuilder().setHost(host).setPort(mesh.address().getPort()).build();

@@ -3,6 +3,7 @@ package io.flotilla.node.pubsub;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.peer.HistoryCheck;
@@ -61,7 +62,8 @@ final class MessagesBetweenNodesTest {
               0,
               PortTls.PLAIN,
               ClusterSecret.NONE,
-              HistoryCheck.NONE);
+              HistoryCheck.NONE,
+              TestDescriptors.ample().peer());
       meshes.add(mesh);
       return mesh.accept();
     } catch (IOException e) {

@@ -6,6 +6,7 @@ import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.Proposal;
 import io.flotilla.node.consensus.ShardLog;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.peer.HistoryCheck;
 import io.flotilla.node.peer.PeerMesh;
 import io.flotilla.node.peer.RaftFrames;
@@ -213,7 +214,8 @@ public final class RaftCluster implements AutoCloseable {
             0,
             PortTls.PLAIN,
             ClusterSecret.NONE,
-            HistoryCheck.NONE);
+            HistoryCheck.NONE,
+            TestDescriptors.ample().peer());
     meshes.put(peer.node(), mesh);
     return new InterceptedLinks(peer.node(), new RaftFrames(mesh.accept()));
   }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
@@ -766,7 +767,15 @@ class RespServerTest {
 
   private RespServer.Options options(InetSocketAddress address, RequestMemoryLimit requestMemory) {
     return new RespServer.Options(
-        address, 1, RequestLimits.DEFAULTS, requestMemory, replies, true, sockets, tls);
+        address,
+        1,
+        RequestLimits.DEFAULTS,
+        requestMemory,
+        replies,
+        true,
+        sockets,
+        tls,
+        TestDescriptors.ample().clients());
   }
 
   private static void send(Socket client, String bytes) {

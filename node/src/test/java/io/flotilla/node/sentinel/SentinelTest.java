@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatIOException;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.commands.SentinelSupport;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
@@ -57,7 +58,8 @@ final class SentinelTest {
                 new ReplyMemoryLimit(new MemoryPool(192 << 20)),
                 password == null,
                 new SocketSettings(),
-                PortTls.PLAIN),
+                PortTls.PLAIN,
+                TestDescriptors.ample().clients()),
             sentinel);
     opened.add(server);
     port = server.address().getPort();

@@ -24,6 +24,7 @@ import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.UnsupportedCommands;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.descriptors.TestDescriptors;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metadata.ClusterView;
@@ -313,7 +314,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             initial,
             this::nanoTime,
             wallMillis::get,
-            heap);
+            heap,
+            TestDescriptors.ample());
     parameters.subscribe("latency-monitor-threshold", context.latency()::thresholdMillis);
     shards.forEach(shard -> shard.setScriptCallListener(context.scriptCalls()));
     options =
@@ -325,7 +327,8 @@ public final class TestNode implements AutoCloseable, NodeInfo {
             context.replyMemory(),
             true,
             sockets,
-            PortTls.PLAIN);
+            PortTls.PLAIN,
+            context.descriptors().clients());
     try {
       server = RespServer.start(options, transport, context);
     } catch (IOException e) {

@@ -29,6 +29,7 @@ final class IndexFiles extends NRTCachingDirectory {
   private final IndexResources resources;
   private final Mapped disk;
   private volatile boolean expectsSmallSegment = true;
+  private volatile boolean hasOpenSegment;
 
   /** Takes no lock, because the node has locked its data directory. */
   private static final class Mapped extends MMapDirectory {
@@ -109,19 +110,28 @@ final class IndexFiles extends NRTCachingDirectory {
   /** Records the size of a flush, which predicts the size of the next one. */
   void flushed(long bytes) {
     expectsSmallSegment = bytes < MAX_SEGMENT_MIB << 20;
+    hasOpenSegment = false;
+  }
+
+  /** Whether the unflushed segment has files on disk, whose descriptors stay open until a flush. */
+  boolean hasOpenSegment() {
+    return hasOpenSegment;
   }
 
   /** Also caches stored fields, whose size is unknown when their files are created. */
   @Override
   protected boolean doCacheWrite(String name, IOContext context) {
-    if (!resources.mayCacheFiles()) {
+    if (context.mergeInfo() != null || context.flushInfo() != null) {
+      return resources.mayCacheFiles() && super.doCacheWrite(name, context);
+    }
+    if (name.contains(IndexFileNames.SEGMENTS)) {
       return false;
     }
-    boolean hasUnknownSize = context.mergeInfo() == null && context.flushInfo() == null;
-    return hasUnknownSize
-        ? expectsSmallSegment
-            && ramBytesUsed() < MAX_CACHE_MIB << 20
-            && !name.contains(IndexFileNames.SEGMENTS)
-        : super.doCacheWrite(name, context);
+    boolean isCached =
+        resources.mayCacheFiles() && expectsSmallSegment && ramBytesUsed() < MAX_CACHE_MIB << 20;
+    if (!isCached) {
+      hasOpenSegment = true;
+    }
+    return isCached;
   }
 }

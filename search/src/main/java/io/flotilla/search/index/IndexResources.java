@@ -37,6 +37,9 @@ public final class IndexResources implements Closeable {
   /** A quarter of Linux's default for {@code vm.max_map_count}. */
   private static final int MAX_MAPPINGS = 16_384;
 
+  /** Each has four open files. A node sets descriptors aside for these, and for its merges. */
+  private static final int MAX_OPEN_SEGMENTS = 24;
+
   private static final int IDLE_THREAD_SECONDS = 30;
 
   private final IndexingHeap heap;
@@ -46,6 +49,7 @@ public final class IndexResources implements Closeable {
   private final AtomicLong totalCached = new AtomicLong();
   private final AtomicLong totalOpen = new AtomicLong();
   private final AtomicLong totalMappings = new AtomicLong();
+  private final AtomicInteger openSegments = new AtomicInteger();
   private final ExecutorService shortMerges = threads("search-merge-");
   private final ExecutorService longMerges = threads("search-long-merge-");
 
@@ -127,12 +131,17 @@ public final class IndexResources implements Closeable {
     private long cached;
     private long open;
     private long mappings;
+    private boolean hasOpenSegment;
 
     Account() {
       accounts.incrementAndGet();
     }
 
-    void update(long bufferedBytes, long cachedBytes) {
+    void update(long bufferedBytes, long cachedBytes, boolean isSegmentOpen) {
+      if (isSegmentOpen != hasOpenSegment) {
+        openSegments.addAndGet(isSegmentOpen ? 1 : -1);
+        hasOpenSegment = isSegmentOpen;
+      }
       totalBuffered.addAndGet(bufferedBytes - buffered);
       totalCached.addAndGet(cachedBytes - cached);
       heap.usage().accept(bufferedBytes - buffered + cachedBytes - cached);
@@ -154,11 +163,12 @@ public final class IndexResources implements Closeable {
 
     boolean mustFlush() {
       return buffered > MAX_BUFFER_BYTES
+          || (hasOpenSegment && openSegments.get() > MAX_OPEN_SEGMENTS)
           || (totalBuffered.get() > partBytes() && buffered > partBytes() / accounts.get());
     }
 
     void close() {
-      update(0, 0);
+      update(0, 0, false);
       updateOpen(0, 0);
       accounts.decrementAndGet();
     }

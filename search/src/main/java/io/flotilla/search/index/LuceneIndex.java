@@ -257,7 +257,8 @@ public final class LuceneIndex implements Closeable {
   }
 
   private void limitHeap() throws IOException {
-    heap.update(writer.ramBytesUsed() + overlay.heapBytes(), files.ramBytesUsed());
+    heap.update(
+        writer.ramBytesUsed() + overlay.heapBytes(), files.ramBytesUsed(), files.hasOpenSegment());
     if (heap.mustFlush()) {
       reopen();
     }
@@ -278,7 +279,7 @@ public final class LuceneIndex implements Closeable {
       heap.updateSegments(overlay);
     }
     planner.largeValues.inspect(overlay.reader());
-    heap.update(0, files.ramBytesUsed());
+    heap.update(0, files.ramBytesUsed(), false);
   }
 
   /** Commits and closes the index. Returns null instead if it is merging or reconciling. */

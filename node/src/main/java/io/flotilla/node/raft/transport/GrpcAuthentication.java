@@ -3,8 +3,6 @@ package io.flotilla.node.raft.transport;
 import io.flotilla.node.tls.ClusterSecret;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
-import org.apache.ratis.conf.Parameters;
-import org.apache.ratis.grpc.GrpcConfigKeys;
 import org.apache.ratis.thirdparty.io.grpc.CallOptions;
 import org.apache.ratis.thirdparty.io.grpc.Channel;
 import org.apache.ratis.thirdparty.io.grpc.ClientCall;
@@ -58,18 +56,10 @@ public final class GrpcAuthentication implements ServerInterceptor {
     this.secret = secret;
   }
 
-  /**
-   * Makes new channels authenticate with this secret, and returns the parameters for a server that
-   * checks it.
-   */
-  public static Parameters install(ClusterSecret secret) {
+  /** Makes new channels authenticate with this secret, and returns the check for a server. */
+  public static GrpcAuthentication install(ClusterSecret secret) {
     processSecret = secret;
-    Parameters parameters = new Parameters();
-    if (secret.exists()) {
-      GrpcConfigKeys.Server.setServicesCustomizer(
-          parameters, (server, services) -> server.intercept(new GrpcAuthentication(secret)));
-    }
-    return parameters;
+    return new GrpcAuthentication(secret);
   }
 
   @Override
