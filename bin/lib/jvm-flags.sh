@@ -47,6 +47,8 @@ jvm_flags() {
       echo '-XX:+ExitOnOutOfMemoryError'
       # Write the JVM's crash report to standard error with the node's other output, not to the working directory.
       echo '-XX:+ErrorFileToStderr'
+      # The service and the image have their host or container to themselves. The JVM's default of 25 % is meant for shared hosts.
+      [ -z "${FLOTILLA_HEAP_PERCENT-}" ] || echo "-XX:MaxRAMPercentage=$FLOTILLA_HEAP_PERCENT"
       # Start with a small heap that grows with the data. The default initial size is 1/64 of the host's memory, and G1 lets all of
       # that, and more, fill with garbage before its first collection. Measured in one idle cluster on a 24 GB host, a few minutes
       # after startup: 640 MB resident by default, 250 MB with this flag. The choice of collector matters less (Serial: 220 MB).

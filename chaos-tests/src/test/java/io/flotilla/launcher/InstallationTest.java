@@ -197,6 +197,35 @@ final class InstallationTest {
     return container.redirectError(scratch.resolve("log").toFile()).start();
   }
 
+  /** Runs a node with these options, and returns the flags that size its heap or come from them. */
+  private List<String> heapFlags(String options, String... command) throws Exception {
+    Map<String, String> environment =
+        Map.of(
+            "FLOTILLA_DIST", dist.toString(),
+            "FLOTILLA_JAVA_HOME", scratch.resolve("jdk").toString(),
+            "FLOTILLA_NODE_OPTS", options);
+    Script node = Script.run(scratch, environment, command);
+    assertThat(node.out()).as(node.err()).contains("io.flotilla.node.Main");
+    return node.out().lines().filter(flag -> flag.matches("-XX:MaxRAM.*|-Dmy.*")).toList();
+  }
+
+  @ParameterizedTest
+  @ValueSource(strings = {"-Dmy.flag=1", "-XX:MaxRAMPercentage=40"})
+  void nodeOptionsFollowTheHeapOfTheImageAndTheService(String options) throws Exception {
+    Path entrypoint = Files.createDirectory(dist.resolve("container")).resolve("entrypoint");
+    Files.copy(Script.ROOT.resolve("deploy/entrypoint"), entrypoint);
+    String unit = Script.ROOT.resolve("deploy/systemd/flotilla.service").toString();
+    String service =
+        "env $(sed -n 's/^Environment=//p' \"$0\") \"$FLOTILLA_DIST/bin/flotilla\" node";
+
+    assertThat(heapFlags(options, "bash", entrypoint.toString(), "node"))
+        .containsExactly("-XX:MaxRAMPercentage=60", options);
+    assertThat(heapFlags(options, "sh", "-c", service, unit))
+        .containsExactly("-XX:MaxRAMPercentage=60", options);
+    assertThat(heapFlags(options, dist.resolve("bin/flotilla").toString(), "node"))
+        .containsExactly(options);
+  }
+
   @Test
   void unitDoesNotWaitForThePortOfAnotherServer() throws IOException {
     assertThat(codesThatStopUnit()).contains(69);
