@@ -731,6 +731,17 @@ public final class ConfigKeys {
               "A follower that lags by fewer entries catches up from the log instead of"
                   + " receiving the whole snapshot."));
 
+  public static final ConfigKey<Integer> SNAPSHOT_KEEP_MEBIBYTES =
+      key(
+          ConfigKey.integer(
+              "snapshot.keep-mebibytes",
+              64,
+              0,
+              1_000_000,
+              "The most log that snapshot.keep-entries retains per shard. A nearly full disk"
+                  + " retains none.",
+              "Limits disk usage, since an entry can take 1 MiB."));
+
   public static final ConfigKey<Boolean> SNAPSHOT_KEEP_FOR_FOLLOWERS =
       key(
           ConfigKey.bool(

@@ -1,10 +1,7 @@
 package io.flotilla.node.guards;
 
 import java.io.IOException;
-import java.nio.file.FileStore;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -25,9 +22,9 @@ public final class DiskGuard {
   private static final long NEAR_BYTES = 2L << 30;
 
   private final Path directory;
+  private final Volume volume;
   private final int lowPercent;
   private final int criticalPercent;
-  private @Nullable FileStore store;
   private volatile String fileSystem = "";
   private volatile boolean low;
   private volatile boolean critical;
@@ -35,7 +32,8 @@ public final class DiskGuard {
   private volatile long freeBytes;
   private volatile double usedPercent;
 
-  public DiskGuard(Path directory, int lowPercent, int criticalPercent) {
+  public DiskGuard(Path directory, Volume volume, int lowPercent, int criticalPercent) {
+    this.volume = volume;
     this.directory = directory;
     this.lowPercent = lowPercent;
     this.criticalPercent = criticalPercent;
@@ -43,12 +41,9 @@ public final class DiskGuard {
 
   /** Measures the current disk usage. */
   public void poll() throws IOException {
-    if (store == null) {
-      store = Files.getFileStore(directory); // reads the mount table, so it is done once
-      fileSystem = store.type();
-    }
-    long total = store.getTotalSpace();
-    update(total, total - store.getUnallocatedSpace(), store.getUsableSpace());
+    Volume.Space space = volume.measure();
+    fileSystem = space.type();
+    update(space.totalBytes(), space.usedBytes(), space.freeBytes());
   }
 
   /** As in df, blocks that the file system reserves count as neither used nor free. */

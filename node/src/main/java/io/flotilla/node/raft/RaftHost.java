@@ -16,6 +16,7 @@ import io.flotilla.node.raft.storage.GroupDiskUsage;
 import io.flotilla.node.raft.storage.Journal;
 import io.flotilla.node.raft.storage.Quarantine;
 import io.flotilla.node.raft.storage.RetentionBudget;
+import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.node.raft.transport.FollowerSelector;
 import io.flotilla.node.raft.transport.GrpcListener;
 import io.flotilla.node.raft.transport.LinkedTransport;
@@ -41,6 +42,7 @@ import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -607,9 +609,28 @@ public final class RaftHost implements AutoCloseable {
     return changes;
   }
 
-  /** While set, nothing is kept for followers or paused transfers. Call periodically; may block. */
+  /**
+   * While set, a replica keeps only its latest snapshot, the log after it, and what the archive
+   * needs. Call periodically; may block.
+   */
   public void setLowOnDisk(boolean low) {
-    replicas().forEach(replica -> replica.setLowOnDisk(low));
+    for (Replica replica : replicas()) {
+      replica.setLowOnDisk(low);
+      if (low && replica.retainsForFollowers() && new Reporter().purge(replica)) {
+        new Reporter().deleteObsolete(replica);
+      }
+    }
+  }
+
+  /**
+   * Takes the snapshots that are smaller than the files that they replace, and fit in the free
+   * space. They run in turn, because each needs space before it frees any. Blocks.
+   */
+  public void snapshotToFreeSpace(LongSupplier freeBytes) {
+    for (Replica replica : replicas()) {
+      // The replica logs a failure.
+      replica.snapshots().requestIfSmaller(freeBytes).handle((written, failure) -> true).join();
+    }
   }
 
   /** Lets the periodic checks slow down while the node is idle. */
@@ -636,7 +657,10 @@ public final class RaftHost implements AutoCloseable {
     if (replica != null && !closing && replica.hasReleasedEntries() && purging.add(group)) {
       backgroundExecutor.execute(() -> {
         try {
-          new Reporter().purgeAgain(replica);
+          Reporter reporter = new Reporter();
+          if (reporter.purge(replica)) {
+            reporter.deleteObsoleteFiles(replica);
+          }
         } finally {
           purging.remove(group);
         }
@@ -767,8 +791,11 @@ public final class RaftHost implements AutoCloseable {
       }
       RaftServer.Division division = replica.division();
       if (division != null && division.getInfo().getLifeCycleState() == LifeCycle.State.STARTING) {
-        deleteObsolete(
-            replica); // Ratis does not purge the log of a replica that is still bootstrapping.
+        // Ratis accepts no report from a replica that it regards as bootstrapping. A listener
+        // remains one until it restarts.
+        replica.snapshots().files().adopt();
+        boolean unused = purge(replica);
+        deleteObsolete(replica);
         return;
       }
       linkObsoleteSegments(replica, index);
@@ -805,34 +832,32 @@ public final class RaftHost implements AutoCloseable {
       }
     }
 
-    private void purgeAgain(Replica replica) {
+    /** Starts to purge the log up to the current limit. Returns false if it must wait. */
+    private boolean purge(Replica replica) {
       RaftServer.Division d = replica.division();
       if (d == null
           || replica.isClosing()
-          || d.getInfo().getLifeCycleState() != LifeCycle.State.RUNNING
+          || replica.lastApplied().index() < 0 // An unloaded state lacks the archive's position.
+          || !LifeCycle.States.STARTING_OR_RUNNING.contains(d.getInfo().getLifeCycleState())
           || replica.snapshots().files().isInstalling()) {
-        return;
+        return false;
       }
       long index =
           Math.min(replica.snapshots().files().latestIndex(), replica.lastApplied().index());
-      linkObsoleteSegments(replica, index);
       try {
+        if (!replica.isLowOnDisk()) { // There, space matters more than a pause.
+          linkObsoleteSegments(replica, index);
+        }
         long limit = replica.purgeLimit(directories.of(replica.group()).log(), index);
         var unused = d.getRaftLog().purge(limit); // Ratis logs a failure.
       } catch (IllegalStateException e) {
         log.debug("the log closed before it was purged: group={}", replica.group(), e);
       }
-      deleteObsoleteFiles(replica);
+      return true;
     }
 
     private void linkObsoleteSegments(Replica replica, long index) {
-      RaftServer.Division division = replica.division();
-      if (division == null) {
-        return;
-      }
-      long limit = replica.purgeLimit(directories.of(replica.group()).log(), index);
-      long lastObsolete =
-          Math.min(limit, division.getRaftLog().getNextIndex() - 1 - settings.preservedEntries());
+      long lastObsolete = replica.purgeLimit(directories.of(replica.group()).log(), index);
       try {
         directories.of(replica.group()).fileDeleter().linkUpTo(lastObsolete);
       } catch (IOException e) {
@@ -847,7 +872,10 @@ public final class RaftHost implements AutoCloseable {
     private void deleteObsoleteFiles(Replica replica) {
       GroupDirectory directory = directories.of(replica.group());
       try {
-        directory.snapshots().removeOld(replica.snapshotsBeingSent());
+        directory
+            .snapshots()
+            .removeOld(
+                replica.isLowOnDisk() ? 1 : SnapshotFiles.RETAINED, replica.snapshotsBeingSent());
         directory
             .fileDeleter()
             .deleteLinks(

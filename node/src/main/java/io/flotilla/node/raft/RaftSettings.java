@@ -28,6 +28,7 @@ import java.time.Duration;
  *     restart; see {@link SnapshotPolicy} for large shards
  * @param preservedEntries how many entries before a snapshot stay in the log, so that a slightly
  *     lagging follower needs no snapshot
+ * @param preservedBytes the most that those entries may take
  * @param keepForFollowers whether a leader keeps the entries that an absent or slow follower lacks,
  *     up to the size of a snapshot
  * @param freeDiskBytesMin the free disk space required to open a log
@@ -47,6 +48,7 @@ public record RaftSettings(
     int snapshotLogPercent,
     long snapshotEntries,
     long preservedEntries,
+    long preservedBytes,
     boolean keepForFollowers,
     long freeDiskBytesMin)
     implements RaftSettingsBuilder.With {
@@ -97,6 +99,7 @@ public record RaftSettings(
     check(snapshotLogPercent > 0, "snapshot-log-percent is not positive");
     check(snapshotEntries > 0, "snapshot-entries is not positive");
     check(preservedEntries >= 0, "preserved-entries is negative");
+    check(preservedBytes >= 0, "preserved-bytes is negative");
     check(freeDiskBytesMin >= 0, "free-disk-bytes-min is negative");
   }
 
@@ -120,6 +123,7 @@ public record RaftSettings(
         50,
         1_000_000,
         2_000,
+        64L * MIB,
         true,
         64L * MIB);
   }

@@ -149,8 +149,8 @@ public final class RatisSettings {
     // (C) Otherwise a dead follower pins the log forever and the disk fills; a follower that needs
     // purged entries gets a snapshot.
     Log.setPurgeUptoSnapshotIndex(p, true);
-    // Entries retained before the snapshot, so that a briefly absent follower needs no snapshot.
-    Log.setPurgePreservationLogNum(p, s.preservedEntries());
+    // Ratis would count only entries, and keep them on a full disk. LogRetention decides instead.
+    Log.setPurgePreservationLogNum(p, 0);
     // Readers of the log take its read lock. Without it a reader may see a segment that is being
     // truncated.
     Log.setReadLockEnabled(p, true);

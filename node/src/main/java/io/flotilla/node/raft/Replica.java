@@ -117,6 +117,8 @@ final class Replica implements ShardLog {
   private final int entryBytesMax;
   private final long snapshotLogBytes;
   private final boolean keepForFollowers;
+  private final long preservedEntries;
+  private final long preservedBytes;
   private final SnapshotTransfers snapshotTransfers = new SnapshotTransfers(System::nanoTime);
   private final StagedSnapshots stagedSnapshots;
   private final RetentionBudget retentionBudget;
@@ -127,8 +129,8 @@ final class Replica implements ShardLog {
 
   private volatile long retainedFromAtPurge;
 
-  /** The index of the snapshot that covers entries retained for a follower; -1 if none does. */
-  private volatile long retainedUpTo = -1;
+  /** The last result of {@link #purgeLimit}; -1 before the first. */
+  private volatile long lastPurgeLimit = -1;
 
   /** Each follower's appender, while this replica leads using the links transport. */
   private final ConcurrentHashMap<NodeId, LinkedAppender> appenders = new ConcurrentHashMap<>();
@@ -186,6 +188,8 @@ final class Replica implements ShardLog {
     this.entryBytesMax = settings.entryBytesMax();
     this.snapshotLogBytes = settings.snapshotLogBytes();
     this.keepForFollowers = settings.keepForFollowers();
+    this.preservedEntries = settings.preservedEntries();
+    this.preservedBytes = settings.preservedBytes();
     this.deferredFollowers =
         new DeferredFollowers(
             followerSelector,
@@ -560,7 +564,7 @@ final class Replica implements ShardLog {
     machine.restore(position, snapshot);
     lastApplied = position;
     statePosition = position;
-    snapshots.resetPolicy();
+    snapshots.restored();
     while (!unresolved.isEmpty() && indexOf(unresolved.peek()) <= position.index()) {
       inFlight.remove(unresolved.remove().callId);
     }
@@ -845,7 +849,10 @@ final class Replica implements ShardLog {
   long purgeLimit(Path logDirectory, long snapshotIndex) {
     long retainedFrom = retention.getAsLong();
     retainedFromAtPurge = retainedFrom;
-    return Math.min(retainedFrom - 1, purgeLimitOfFollowers(logDirectory, snapshotIndex));
+    long limit = Math.min(retainedFrom - 1, purgeLimitOfFollowers(logDirectory, snapshotIndex));
+    assert limit <= snapshotIndex : limit + " is beyond the snapshot at " + snapshotIndex;
+    lastPurgeLimit = limit;
+    return limit;
   }
 
   /** Whether the archive has released entries that it kept the last purge from removing. */
@@ -880,27 +887,31 @@ final class Replica implements ShardLog {
                 lagging,
                 snapshotBytes,
                 retentionBudget.maxLaggingEntries()));
-    retainedUpTo = limit < snapshotIndex ? snapshotIndex : -1;
-    return limit;
+    RaftServer.Division d = division;
+    long lastIndex = d == null ? snapshotIndex : d.getRaftLog().getNextIndex() - 1;
+    return Math.min(
+        limit,
+        LogRetention.purgeLimitForRecent(
+            logDirectory, lastIndex, preservedEntries, preservedBytes));
   }
 
-  /** Purges retained entries at once, because a shard that rejects writes takes no snapshot. */
+  /** Whether the log has entries that only followers could need. */
+  boolean retainsForFollowers() {
+    return lastPurgeLimit < Math.min(snapshots.files().latestIndex(), retention.getAsLong() - 1);
+  }
+
+  boolean isLowOnDisk() {
+    return lowOnDisk;
+  }
+
+  /** Deletes dispensable snapshots at once, because a shard that rejects writes takes none. */
   void setLowOnDisk(boolean low) {
     lowOnDisk = low;
-    boolean hasObsoleteFiles = snapshotTransfers.setLowOnDisk(low);
-    RaftServer.Division d = division;
-    if (!low || d == null || isClosing()) {
+    boolean becameLow = snapshotTransfers.setLowOnDisk(low);
+    if (!low || isClosing()) {
       return;
     }
-    long index = retainedUpTo;
-    if (index >= 0 && index <= snapshots.files().latestIndex()) {
-      retainedUpTo = -1;
-      retentionBudget.release(group);
-      var unused =
-          d.getRaftLog().purge(Math.min(index, retention.getAsLong() - 1)); // Ratis logs a failure.
-      hasObsoleteFiles = true;
-    }
-    if (hasObsoleteFiles) {
+    if (becameLow) {
       snapshots.reporter().deleteObsolete(this);
     }
     try {

@@ -2,16 +2,19 @@ package io.flotilla.node.raft;
 
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.ReplicatedStateMachine.PendingSnapshot;
+import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.node.raft.storage.PinnedSnapshot;
 import io.flotilla.node.raft.storage.SnapshotFiles;
 import io.flotilla.proto.text.ProtocolMessage;
 import java.io.IOException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.function.Consumer;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -39,6 +42,8 @@ final class SnapshotManager {
 
   private final Replica replica;
   private final SnapshotPolicy policy;
+  private final SnapshotSavings savings = new SnapshotSavings();
+  private final LogThrottle lackOfSpace = new LogThrottle(Duration.ofMinutes(1));
   private final SnapshotFiles files;
   private final Reporter reporter;
   private final RaftCounters counters;
@@ -96,6 +101,7 @@ final class SnapshotManager {
   /** Records the size and apply time of an applied entry; on the loop. */
   void applied(long bytes, long nanos, long loadedBytes) {
     policy.applied(bytes, nanos, loadedBytes);
+    savings.applied(bytes);
     policy.resized(replica.stateBytes());
     if (loadedBytes > 0) {
       counters.bytesLoaded.add(loadedBytes);
@@ -127,8 +133,13 @@ final class SnapshotManager {
     }
   }
 
-  /** Starts counting from a state that a snapshot has. */
-  void resetPolicy() {
+  /** Starts counting from a state that was loaded from a snapshot. */
+  void restored() {
+    savings.restored(replica.stateBytes());
+    resetPolicy();
+  }
+
+  private void resetPolicy() {
     policy.reset();
     policy.resized(replica.stateBytes());
   }
@@ -158,6 +169,46 @@ final class SnapshotManager {
         start();
       }
     });
+  }
+
+  /**
+   * Takes a snapshot if that frees disk space, and if it fits. Thread-safe.
+   *
+   * @return completes when it has ended, or with {@link LogPosition#NONE} if none is taken
+   */
+  CompletableFuture<LogPosition> requestIfSmaller(LongSupplier freeBytes) {
+    return onLoop(result -> {
+      boolean isIdle = running == null && !stopping && !replica.isClosing() && !isScheduled();
+      if (isIdle && !replica.isPaused() && replica.canSnapshot() && freesSpace(freeBytes)) {
+        waiting.add(result);
+        start();
+      } else {
+        result.complete(LogPosition.NONE);
+      }
+    });
+  }
+
+  private boolean isScheduled() {
+    return pendingSchedule != null && !pendingSchedule.isExpired(System.nanoTime());
+  }
+
+  private boolean freesSpace(LongSupplier freeBytes) {
+    if (!savings.isWorthwhile(files.latestBytes(), replica.stateBytes())) {
+      return false;
+    }
+    long neededBytes = savings.neededBytes(files.latestBytes(), replica.stateBytes());
+    if (neededBytes <= freeBytes.getAsLong()) {
+      return savings.tryAttempt(System.nanoTime());
+    }
+    if (lackOfSpace.isDue(System.nanoTime())) {
+      log.warn(
+          "a snapshot would free disk space, but needs more than is free: group={} neededBytes={}"
+              + " freeBytes={}. Delete more data, or enlarge the volume",
+          replica.group(),
+          neededBytes,
+          freeBytes.getAsLong());
+    }
+    return false;
   }
 
   /** Runs the snapshot in progress at full speed, and lets no other become due. Thread-safe. */
@@ -220,8 +271,7 @@ final class SnapshotManager {
   void schedule(ScheduledSnapshot requested) {
     boolean posted =
         replica.post(() -> {
-          ScheduledSnapshot earlier = pendingSchedule;
-          if (running != null || (earlier != null && !earlier.isExpired(System.nanoTime()))) {
+          if (running != null || isScheduled()) {
             requested.fail(new IOException(ProtocolMessage.SNAPSHOT_IN_PROGRESS.text()));
           } else {
             pendingSchedule = requested;
@@ -272,6 +322,7 @@ final class SnapshotManager {
       return;
     }
     resetPolicy();
+    savings.captured(replica.stateBytes());
     PendingSnapshot snapshot;
     try {
       snapshot = replica.beginSnapshot();
@@ -364,6 +415,9 @@ final class SnapshotManager {
     boolean posted =
         replica.post(() -> {
           running = null;
+          if (cause == null) {
+            savings.written();
+          }
           completeWaiters(position, cause);
           if (cause == null && policy.hasShrunk()) {
             startIfDue();

@@ -93,7 +93,7 @@ final class LeadershipEvacuation {
 
   /** Transfers what a fitter node can take over now. Called periodically; blocks. */
   synchronized void tick(ClusterMember member) {
-    member.raft().setLowOnDisk(disk.isLow());
+    member.raft().setLowOnDisk(disk.isNearlyLow());
     LeaderFitness fitness = health.fitness();
     // FaultMonitor handles faults, because it must not wait for one transfer after another.
     if (fitness != LeaderFitness.FIT && !fitness.isFault() && System.nanoTime() - retryNanos >= 0) {

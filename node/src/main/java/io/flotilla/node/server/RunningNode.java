@@ -26,10 +26,12 @@ import io.flotilla.node.forwarding.Receiver;
 import io.flotilla.node.guards.DiskAdmission;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.FaultDetector;
+import io.flotilla.node.guards.FileStoreVolume;
 import io.flotilla.node.guards.LiveHeap;
 import io.flotilla.node.guards.MaxmemoryLimit;
 import io.flotilla.node.guards.NodeMemory;
 import io.flotilla.node.guards.ReplicaReadiness;
+import io.flotilla.node.guards.Volume;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.ProcessMemory;
 import io.flotilla.node.metadata.ClusterJoin;
@@ -198,7 +200,8 @@ public final class RunningNode implements AutoCloseable {
   public static RunningNode start(NodeConfig config, Halt halt)
       throws StartupException, InterruptedException {
     try {
-      return start(config, halt, Dialer.DIRECT);
+      return start(
+          config, halt, Dialer.DIRECT, new FileStoreVolume(config.of(ConfigKeys.NODE_DIRECTORY)));
     } catch (StartupException | RuntimeException | InternalError e) {
       new FullDiskDiagnosis(config.of(ConfigKeys.NODE_DIRECTORY)).throwIfCauseOf(e);
       throw e;
@@ -207,11 +210,11 @@ public final class RunningNode implements AutoCloseable {
 
   /**
    * Same, but connects to peers at the addresses chosen by {@code dialer} instead of the advertised
-   * ones.
+   * ones, and measures the free space of this volume.
    */
-  static RunningNode start(NodeConfig config, Halt halt, Dialer dialer)
+  static RunningNode start(NodeConfig config, Halt halt, Dialer dialer, Volume volume)
       throws StartupException, InterruptedException {
-    RunningNode node = new RunningNode(config, halt, dialer);
+    RunningNode node = new RunningNode(config, halt, dialer, volume);
     try {
       node.openPorts();
       node.join();
@@ -238,7 +241,8 @@ public final class RunningNode implements AutoCloseable {
   }
 
   /** Builds the components. Opens no port, so no request can reach a partly built node. */
-  private RunningNode(NodeConfig config, Halt halt, Dialer dialer) throws StartupException {
+  private RunningNode(NodeConfig config, Halt halt, Dialer dialer, Volume volume)
+      throws StartupException {
     this.config = config;
     this.halt = halt;
     resources = new ResourceStack(config);
@@ -270,6 +274,7 @@ public final class RunningNode implements AutoCloseable {
       disk =
           new DiskGuard(
               directory.path(),
+              volume,
               config.of(ConfigKeys.DISK_REFUSE_WRITES_PERCENT),
               config.of(ConfigKeys.DISK_GIVE_UP_LEADERSHIP_PERCENT));
       disk.poll(); // A status request can arrive before the first periodic check.
@@ -656,6 +661,11 @@ public final class RunningNode implements AutoCloseable {
     Ticker nonBlocking =
         resources.push(Ticker.start("flotilla-checks-" + self.getName(), shards.activity()));
     periodicTasks.start(newMember, tasks, nonBlocking, transfers);
+    nonBlocking.every(
+        PeriodicTasks.IDLE_PERIOD,
+        "taking snapshots that free disk space",
+        new BlockingTask(
+            transfers, disk::isNearlyLow, () -> raft.snapshotToFreeSpace(disk::freeBytes)));
     tasks.every(
         PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
     MetadataMemory metadataMemory = rpc.leaders().memory();

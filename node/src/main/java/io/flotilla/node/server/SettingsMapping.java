@@ -109,6 +109,7 @@ public final class SettingsMapping {
         config.of(ConfigKeys.SNAPSHOT_LOG_PERCENT),
         config.of(ConfigKeys.SNAPSHOT_EVERY_ENTRIES),
         config.of(ConfigKeys.SNAPSHOT_KEEP_ENTRIES),
+        (long) config.of(ConfigKeys.SNAPSHOT_KEEP_MEBIBYTES) << 20,
         config.of(ConfigKeys.SNAPSHOT_KEEP_FOR_FOLLOWERS),
         defaults.freeDiskBytesMin());
   }

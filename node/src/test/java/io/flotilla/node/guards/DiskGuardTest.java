@@ -7,7 +7,8 @@ import org.junit.jupiter.api.Test;
 
 /** A failed log write stops the process, so writes must be rejected before the disk fills up. */
 final class DiskGuardTest {
-  private final DiskGuard disk = new DiskGuard(Path.of("data"), 90, 95);
+  private final DiskGuard disk =
+      new DiskGuard(Path.of("data"), new FileStoreVolume(Path.of("data")), 90, 95);
 
   @Test
   void thresholdsTriggerInOrderAndClearWithHysteresis() {

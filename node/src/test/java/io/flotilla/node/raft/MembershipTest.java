@@ -143,6 +143,29 @@ class MembershipTest {
     }
   }
 
+  /** Ratis regards it as bootstrapping until it restarts. */
+  @Test
+  void listenerThatJoinedEmptyPurgesItsLog() throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(dir, 1, RaftCluster.stable())) {
+      GroupId group = cluster.createGroup();
+      NodeId node = cluster.addNode();
+      cluster.start(node).joinEmpty(group).join();
+      cluster.retryAtLeader(
+          group, host -> host.addMembers(group, List.of(), List.of(cluster.peer(node))).join());
+      for (int i = 0; i < 100; i++) {
+        cluster.awaitApplied(node, group, cluster.write(group, "x".repeat(10_000)).index());
+      }
+
+      cluster.host(node).takeSnapshot(group).join();
+
+      await().until(() -> cluster.status(node, group).logFirst() > 20);
+      cluster.stop(node);
+      cluster.start(node);
+      cluster.awaitApplied(node, group, cluster.write(group, "later").index());
+      assertThat(cluster.journal(node, group).entries()).hasSize(101);
+    }
+  }
+
   /** Ratis's own ADD mode drops the existing listeners. */
   @Test
   void addingMembersKeepsExistingListeners() throws Exception {

@@ -4,6 +4,8 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
 import io.flotilla.node.config.NodeConfig;
+import io.flotilla.node.guards.FileStoreVolume;
+import io.flotilla.node.guards.Volume;
 import io.flotilla.node.raft.Halt;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
@@ -35,6 +37,7 @@ final class NodesInProcess implements AutoCloseable {
   private final Map<String, RunningNode> running = new LinkedHashMap<>();
   private final Map<String, String> extraSettings = new LinkedHashMap<>();
   private final Map<String, PeerLinks.Dialer> dialers = new LinkedHashMap<>();
+  private final Map<String, Volume> volumes = new LinkedHashMap<>();
   private final Map<String, String> zones = new LinkedHashMap<>();
   private final ExecutorService starters = Executors.newCachedThreadPool();
   private volatile @Nullable String halted;
@@ -102,6 +105,11 @@ final class NodesInProcess implements AutoCloseable {
   /** Sets how this node connects to its peers, effective at its next start. */
   void dial(String name, PeerLinks.Dialer dial) {
     dialers.put(name, dial);
+  }
+
+  /** Sets the volume whose free space this node sees, effective at its next start. */
+  void mount(String name, Volume volume) {
+    volumes.put(name, volume);
   }
 
   private static Map<String, Integer> freePorts() {
@@ -209,7 +217,8 @@ final class NodesInProcess implements AutoCloseable {
             (reason, cause) -> {
               halted = config.of(ConfigKeys.NODE_NAME) + ": " + reason;
             },
-            dialers.getOrDefault(name, PeerLinks.Dialer.DIRECT)));
+            dialers.getOrDefault(name, PeerLinks.Dialer.DIRECT),
+            volumes.getOrDefault(name, new FileStoreVolume(directory(name)))));
   }
 
   RunningNode node(String name) {

@@ -13,10 +13,14 @@ import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 
 /**
- * Retains a leader's log for two kinds of followers. One that is catching up from an earlier
- * snapshot would otherwise need one after another, if a transfer takes longer than the interval
- * between snapshots. One that is absent or slow would need a snapshot that is larger than the
- * entries it lacks.
+ * Decides which entries stay in a log although a snapshot includes them. Each rule has a limit in
+ * bytes.
+ *
+ * <p>Every replica retains its recent entries, because it may come to lead a follower that lags
+ * slightly. A leader also retains its log for two kinds of followers. One that is catching up from
+ * an earlier snapshot would otherwise need one after another, if a transfer takes longer than the
+ * interval between snapshots. One that is absent or slow would need a snapshot that is larger than
+ * the entries it lacks.
  */
 public final class LogRetention {
   private static final Pattern CLOSED_SEGMENT = Pattern.compile("log_\\d+-(\\d+)");
@@ -32,6 +36,11 @@ public final class LogRetention {
   public record LastIndex(long min, long max) {}
 
   private LogRetention() {}
+
+  /** Returns the last index to purge, so that the newest entries stay, up to both limits. */
+  public static long purgeLimitForRecent(Path log, long lastIndex, long maxEntries, long maxBytes) {
+    return Math.max(lastIndex - maxEntries, oldestIndexWithin(log, maxBytes) - 1);
+  }
 
   /**
    * Returns the last index to purge. Lists the directory only if a follower is catching up.

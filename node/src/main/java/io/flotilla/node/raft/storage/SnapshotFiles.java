@@ -22,6 +22,7 @@ import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.LongSupplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.zip.CRC32C;
@@ -74,6 +75,9 @@ public final class SnapshotFiles {
    */
   private static final long FSYNC_INTERVAL_BYTES = 1024 * 1024;
 
+  /** A snapshot fails instead of taking the last space, without which a log halts the node. */
+  public static final long MIN_FREE_BYTES = 16 << 20;
+
   /** Size of the read and write buffers. */
   private static final int BUFFER_BYTES = 256 * 1024;
 
@@ -81,10 +85,12 @@ public final class SnapshotFiles {
   private static final String PINNED_PREFIX = "kept.";
 
   private static final Pattern NAME = Pattern.compile("snapshot\\.(\\d+)_(\\d+)");
+  private static final Pattern DAMAGED = Pattern.compile(NAME.pattern() + "\\.damaged");
 
   private final Path directory;
   private final Path incoming;
   private final Path unfinished;
+  private final LongSupplier usableBytes;
 
   /**
    * Ratis reads this for every request from the leader, so it must not need a lock that is held
@@ -110,6 +116,11 @@ public final class SnapshotFiles {
   public record Named(Path file, LogPosition position) {}
 
   public SnapshotFiles(Path directory, Path incoming, Path unfinished) {
+    this(directory, incoming, unfinished, unfinished.toFile()::getUsableSpace);
+  }
+
+  SnapshotFiles(Path directory, Path incoming, Path unfinished, LongSupplier usableBytes) {
+    this.usableBytes = usableBytes;
     this.directory = directory;
     this.incoming = incoming;
     this.unfinished = unfinished;
@@ -312,20 +323,30 @@ public final class SnapshotFiles {
   }
 
   /**
-   * Removes all but the newest {@link #RETAINED} files, and obsolete parts of received ones.
+   * Removes all but the newest files, and obsolete parts of received ones. A damaged file that was
+   * set aside stays until it is older than all of those.
    *
+   * @param count how many to keep; the current snapshot stays even if a newer one awaits adoption
    * @param sending the indexes of the snapshots that followers are receiving, which are kept
    */
-  public void removeOld(Set<Long> sending) throws IOException {
+  public void removeOld(int count, Set<Long> sending) throws IOException {
     List<Named> all;
     synchronized (this) {
       all = installing ? List.of() : named();
     }
+    long oldestKept =
+        all.size() < count ? -1 : Math.min(latestIndex(), all.get(count - 1).position.index());
     // Delete outside the lock: it takes a millisecond per megabyte.
-    for (Named old : all.subList(Math.min(RETAINED, all.size()), all.size())) {
-      if (!sending.contains(old.position.index())) {
+    for (Named old : all) {
+      if (old.position.index() < oldestKept && !sending.contains(old.position.index())) {
         SnapshotDeletion.delete(old.file);
         Files.deleteIfExists(old.file.resolveSibling(old.file.getFileName() + ".md5"));
+      }
+    }
+    for (Path file : DurableFiles.list(directory)) {
+      Matcher damaged = DAMAGED.matcher(file.getFileName().toString());
+      if (damaged.matches() && Long.parseLong(damaged.group(2)) < oldestKept) {
+        SnapshotDeletion.delete(file);
       }
     }
     StagedSnapshots.removeUpTo(incoming, latestIndex());
@@ -556,7 +577,7 @@ public final class SnapshotFiles {
   }
 
   /** Counts and checksums the bytes written, and fsyncs periodically. */
-  private static final class Sink extends FilterOutputStream {
+  private final class Sink extends FilterOutputStream {
     private final FileChannel channel;
     private final CRC32C crc = new CRC32C();
     private long bytes;
@@ -580,6 +601,9 @@ public final class SnapshotFiles {
       if (bytes - syncedBytes >= FSYNC_INTERVAL_BYTES) {
         channel.force(false);
         syncedBytes = bytes;
+        if (usableBytes.getAsLong() < MIN_FREE_BYTES) {
+          throw new IOException("the disk is too full for a snapshot of over " + bytes + " bytes");
+        }
       }
     }
   }

@@ -315,7 +315,7 @@ final class SimulatedNode implements AutoCloseable {
     private void writeSnapshot(long index) throws IOException {
       synchronized (disk) {
         directory.snapshots().write(new EmptySnapshot(new LogPosition(term, index)));
-        directory.snapshots().removeOld(Set.of());
+        directory.snapshots().removeOld(SnapshotFiles.RETAINED, Set.of());
         snapshot = index;
       }
     }
