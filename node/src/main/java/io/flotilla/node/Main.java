@@ -6,6 +6,7 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.diagnostics.RecentLog;
+import io.flotilla.node.logging.LogRotation;
 import io.flotilla.node.metadata.HostAddresses;
 import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.raft.Halt;
@@ -119,6 +120,10 @@ public final class Main {
       return;
     }
     StartupLog.begin(config);
+    String logFile = System.getenv("FLOTILLA_LOG_FILE");
+    if (logFile != null) {
+      LogRotation.start(Path.of(logFile));
+    }
     HttpEndpoint.limitConnections(SettingsMapping.descriptorPlan(config).httpSockets());
     CountDownLatch done = new CountDownLatch(1);
     Thread main = Thread.currentThread();

@@ -103,6 +103,7 @@ public final class NodeProcess {
             .redirectErrorStream(true)
             .redirectOutput(ProcessBuilder.Redirect.appendTo(log.toFile()));
     builder.environment().putAll(environment);
+    builder.environment().put("FLOTILLA_LOG_FILE", log.toAbsolutePath().toString());
     try {
       Process process = builder.start();
       Instant started = process.info().startInstant().orElseGet(Instant::now);

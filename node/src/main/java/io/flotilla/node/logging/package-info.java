@@ -1,4 +1,4 @@
-/** The node's log output: its format, its level, and the escaping of untrusted text. */
+/** The node's log output: its format, level and size, and the escaping of untrusted text. */
 @NullMarked
 package io.flotilla.node.logging;
 
