@@ -87,6 +87,11 @@ public final class DiskGuard {
         0, (long) (freeBytes * (lowPercent - usedPercent) / Math.max(1, 100 - usedPercent)));
   }
 
+  /** What may be written in order to free space. That must not make the disk low. */
+  public long usableBytes() {
+    return low ? freeBytes : headroomBytes();
+  }
+
   /** Whether the second threshold has been reached. */
   public boolean isCritical() {
     return critical;

@@ -609,27 +609,26 @@ public final class RaftHost implements AutoCloseable {
     return changes;
   }
 
-  /**
-   * While set, a replica keeps only its latest snapshot, the log after it, and what the archive
-   * needs. Call periodically; may block.
-   */
-  public void setLowOnDisk(boolean low) {
+  /** Deletes the files that this state of the disk does not allow. Call periodically; may block. */
+  public void setDiskSpace(DiskSpace space) {
     for (Replica replica : replicas()) {
-      replica.setLowOnDisk(low);
-      if (low && replica.retainsForFollowers() && new Reporter().purge(replica)) {
+      replica.setDiskSpace(space);
+      if (space != DiskSpace.AMPLE
+          && replica.retainsForFollowers()
+          && new Reporter().purge(replica)) {
         new Reporter().deleteObsolete(replica);
       }
     }
   }
 
   /**
-   * Takes the snapshots that are smaller than the files that they replace, and fit in the free
+   * Takes the snapshots that are smaller than the files that they replace, and fit in the usable
    * space. They run in turn, because each needs space before it frees any. Blocks.
    */
-  public void snapshotToFreeSpace(LongSupplier freeBytes) {
+  public void snapshotToFreeSpace(LongSupplier usableBytes) {
     for (Replica replica : replicas()) {
       // The replica logs a failure.
-      replica.snapshots().requestIfSmaller(freeBytes).handle((written, failure) -> true).join();
+      replica.snapshots().requestIfSmaller(usableBytes).handle((written, failure) -> true).join();
     }
   }
 
@@ -845,7 +844,7 @@ public final class RaftHost implements AutoCloseable {
       long index =
           Math.min(replica.snapshots().files().latestIndex(), replica.lastApplied().index());
       try {
-        if (!replica.isLowOnDisk()) { // There, space matters more than a pause.
+        if (!replica.isNearlyLowOnDisk()) { // There, space matters more than a pause.
           linkObsoleteSegments(replica, index);
         }
         long limit = replica.purgeLimit(directories.of(replica.group()).log(), index);
@@ -875,7 +874,8 @@ public final class RaftHost implements AutoCloseable {
         directory
             .snapshots()
             .removeOld(
-                replica.isLowOnDisk() ? 1 : SnapshotFiles.RETAINED, replica.snapshotsBeingSent());
+                replica.isNearlyLowOnDisk() ? 1 : SnapshotFiles.RETAINED,
+                replica.snapshotsBeingSent());
         directory
             .fileDeleter()
             .deleteLinks(

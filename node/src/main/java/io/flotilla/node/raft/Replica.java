@@ -122,7 +122,7 @@ final class Replica implements ShardLog {
   private final SnapshotTransfers snapshotTransfers = new SnapshotTransfers(System::nanoTime);
   private final StagedSnapshots stagedSnapshots;
   private final RetentionBudget retentionBudget;
-  private volatile boolean lowOnDisk;
+  private volatile DiskSpace diskSpace = DiskSpace.AMPLE;
 
   /** The first index that the archive needs, now and at the last purge. */
   private final LongSupplier retention;
@@ -845,6 +845,11 @@ final class Replica implements ShardLog {
     return snapshotTransfers.snapshotIndexes();
   }
 
+  /** Whether a follower is catching up from a snapshot. Never true while the disk is low. */
+  boolean hasSnapshotTransfers() {
+    return snapshotTransfers.firstIndexes().findAny().isPresent();
+  }
+
   /** Returns the last index to purge, given what the archive and the followers need. */
   long purgeLimit(Path logDirectory, long snapshotIndex) {
     long retainedFrom = retention.getAsLong();
@@ -863,11 +868,21 @@ final class Replica implements ShardLog {
 
   /** See {@link LogRetention}. */
   private long purgeLimitOfFollowers(Path logDirectory, long snapshotIndex) {
-    if (lowOnDisk) {
+    DiskSpace space = diskSpace;
+    if (space == DiskSpace.LOW) {
       retentionBudget.release(group);
       return snapshotIndex;
     }
     long snapshotBytes = snapshots.files().latestBytes();
+    long transfersLimit =
+        LogRetention.purgeLimit(
+            logDirectory,
+            snapshotIndex,
+            snapshotTransfers.firstIndexes(),
+            Math.max(snapshotLogBytes, snapshotBytes));
+    if (space == DiskSpace.NEARLY_LOW) {
+      return retentionBudget.reserve(group, snapshotIndex, transfersLimit, snapshotIndex);
+    }
     List<LogRetention.LastIndex> lagging =
         keepForFollowers
             ? appenders.values().stream().map(LinkedAppender::followerLastIndex).toList()
@@ -876,11 +891,7 @@ final class Replica implements ShardLog {
         retentionBudget.reserve(
             group,
             snapshotIndex,
-            LogRetention.purgeLimit(
-                logDirectory,
-                snapshotIndex,
-                snapshotTransfers.firstIndexes(),
-                Math.max(snapshotLogBytes, snapshotBytes)),
+            transfersLimit,
             LogRetention.purgeLimitForLagging(
                 logDirectory,
                 snapshotIndex,
@@ -900,18 +911,19 @@ final class Replica implements ShardLog {
     return lastPurgeLimit < Math.min(snapshots.files().latestIndex(), retention.getAsLong() - 1);
   }
 
-  boolean isLowOnDisk() {
-    return lowOnDisk;
+  boolean isNearlyLowOnDisk() {
+    return diskSpace != DiskSpace.AMPLE;
   }
 
   /** Deletes dispensable snapshots at once, because a shard that rejects writes takes none. */
-  void setLowOnDisk(boolean low) {
-    lowOnDisk = low;
-    boolean becameLow = snapshotTransfers.setLowOnDisk(low);
-    if (!low || isClosing()) {
+  void setDiskSpace(DiskSpace space) {
+    boolean wasAmple = diskSpace == DiskSpace.AMPLE;
+    diskSpace = space;
+    boolean becameLow = snapshotTransfers.setLowOnDisk(space == DiskSpace.LOW);
+    if (space == DiskSpace.AMPLE || isClosing()) {
       return;
     }
-    if (becameLow) {
+    if (wasAmple || becameLow) {
       snapshots.reporter().deleteObsolete(this);
     }
     try {

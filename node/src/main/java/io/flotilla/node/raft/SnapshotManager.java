@@ -176,10 +176,10 @@ final class SnapshotManager {
    *
    * @return completes when it has ended, or with {@link LogPosition#NONE} if none is taken
    */
-  CompletableFuture<LogPosition> requestIfSmaller(LongSupplier freeBytes) {
+  CompletableFuture<LogPosition> requestIfSmaller(LongSupplier usableBytes) {
     return onLoop(result -> {
       boolean isIdle = running == null && !stopping && !replica.isClosing() && !isScheduled();
-      if (isIdle && !replica.isPaused() && replica.canSnapshot() && freesSpace(freeBytes)) {
+      if (isIdle && !replica.isPaused() && replica.canSnapshot() && freesSpace(usableBytes)) {
         waiting.add(result);
         start();
       } else {
@@ -192,21 +192,23 @@ final class SnapshotManager {
     return pendingSchedule != null && !pendingSchedule.isExpired(System.nanoTime());
   }
 
-  private boolean freesSpace(LongSupplier freeBytes) {
-    if (!savings.isWorthwhile(files.latestBytes(), replica.stateBytes())) {
+  private boolean freesSpace(LongSupplier usableBytes) {
+    // A transfer keeps its snapshot and the log after it, so a new snapshot would only add a file.
+    if (replica.hasSnapshotTransfers()
+        || !savings.isWorthwhile(files.latestBytes(), replica.stateBytes())) {
       return false;
     }
     long neededBytes = savings.neededBytes(files.latestBytes(), replica.stateBytes());
-    if (neededBytes <= freeBytes.getAsLong()) {
+    if (neededBytes <= usableBytes.getAsLong()) {
       return savings.tryAttempt(System.nanoTime());
     }
     if (lackOfSpace.isDue(System.nanoTime())) {
       log.warn(
-          "a snapshot would free disk space, but needs more than is free: group={} neededBytes={}"
-              + " freeBytes={}. Delete more data, or enlarge the volume",
+          "a snapshot would free disk space, but needs more than it may use: group={}"
+              + " neededBytes={} usableBytes={}. Delete more data, or enlarge the volume",
           replica.group(),
           neededBytes,
-          freeBytes.getAsLong());
+          usableBytes.getAsLong());
     }
     return false;
   }

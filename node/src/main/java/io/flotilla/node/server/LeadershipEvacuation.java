@@ -8,6 +8,7 @@ import io.flotilla.node.guards.LeaderFitness;
 import io.flotilla.node.metadata.ClusterView;
 import io.flotilla.node.metadata.ClusterViews;
 import io.flotilla.node.metadata.LeaderZone;
+import io.flotilla.node.raft.DiskSpace;
 import io.flotilla.node.raft.GroupStatus;
 import io.flotilla.node.raft.RaftHost;
 import io.flotilla.node.replicas.ReplicaRegistry;
@@ -93,12 +94,19 @@ final class LeadershipEvacuation {
 
   /** Transfers what a fitter node can take over now. Called periodically; blocks. */
   synchronized void tick(ClusterMember member) {
-    member.raft().setLowOnDisk(disk.isNearlyLow());
+    member.raft().setDiskSpace(diskSpace());
     LeaderFitness fitness = health.fitness();
     // FaultMonitor handles faults, because it must not wait for one transfer after another.
     if (fitness != LeaderFitness.FIT && !fitness.isFault() && System.nanoTime() - retryNanos >= 0) {
       int unused = transferAll(member);
     }
+  }
+
+  private DiskSpace diskSpace() {
+    if (disk.isLow()) {
+      return DiskSpace.LOW;
+    }
+    return disk.isNearlyLow() ? DiskSpace.NEARLY_LOW : DiskSpace.AMPLE;
   }
 
   /** Drains this node and returns the number of leaderships transferred. */

@@ -665,7 +665,7 @@ public final class RunningNode implements AutoCloseable {
         PeriodicTasks.IDLE_PERIOD,
         "taking snapshots that free disk space",
         new BlockingTask(
-            transfers, disk::isNearlyLow, () -> raft.snapshotToFreeSpace(disk::freeBytes)));
+            transfers, disk::isNearlyLow, () -> raft.snapshotToFreeSpace(disk::usableBytes)));
     tasks.every(
         PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
     MetadataMemory metadataMemory = rpc.leaders().memory();

@@ -42,6 +42,14 @@ final class DiskGuardTest {
   }
 
   @Test
+  void onlyALowDiskMayUseTheSpaceBeyondTheThreshold() {
+    disk.update(1000, 885, 115);
+    assertThat(disk.usableBytes()).isEqualTo(15);
+    disk.update(1000, 900, 100);
+    assertThat(disk.usableBytes()).isEqualTo(100);
+  }
+
+  @Test
   void reservedBlocksCountAsNeitherUsedNorFree() {
     disk.update(1000, 27, 73);
     assertThat(disk.usedPercent()).isEqualTo(27);

@@ -176,7 +176,7 @@ final class ApplyGateTest {
 
       cluster.firewall().isolate(follower, cluster.others(follower));
       entries.addAll(write(cluster, group, 600));
-      cluster.host(leader).setLowOnDisk(true);
+      cluster.host(leader).setDiskSpace(DiskSpace.LOW);
       long index = cluster.host(leader).takeSnapshot(group).join().index();
       await().until(() -> cluster.status(leader, group).logFirst() > 20);
       cluster.firewall().heal();

@@ -87,12 +87,12 @@ final class LaggingFollowerTest {
       if (random.nextBoolean()) {
         end = writeAndSnapshot(random.nextInt(20));
       }
-      cluster.host(leader).setLowOnDisk(lowDisk);
+      cluster.host(leader).setDiskSpace(lowDisk ? DiskSpace.LOW : DiskSpace.AMPLE);
 
       assertThat(restartNeedsSnapshot(end))
           .as("seed %s, round %s, election %s", TestSeed.get(), round, election)
           .isEqualTo(lowDisk);
-      cluster.host(leader).setLowOnDisk(false);
+      cluster.host(leader).setDiskSpace(DiskSpace.AMPLE);
       awaitMatched(cluster.write(group, "round " + round));
     }
   }

@@ -75,7 +75,7 @@ final class LocalLogTest {
 
   @Test
   void retainedEntriesSurviveRestartsAndAFullDiskUntilTheyAreReleased() throws IOException {
-    cluster.host(node).setLowOnDisk(true);
+    cluster.host(node).setDiskSpace(DiskSpace.LOW);
     restart();
     assertThat(readFrom(0)).isEqualTo(written);
 

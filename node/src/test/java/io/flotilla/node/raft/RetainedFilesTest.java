@@ -13,7 +13,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** A replica with two snapshots, which would keep all of its 2 MB of log by their number. */
 final class RetainedFilesTest {
@@ -63,15 +63,16 @@ final class RetainedFilesTest {
   }
 
   @ParameterizedTest
-  @ValueSource(booleans = {false, true})
-  void lowDiskKeepsOnlyTheLatestSnapshotAndTheOpenSegment(boolean restarts) throws IOException {
+  @CsvSource({"NEARLY_LOW,false", "NEARLY_LOW,true", "LOW,false", "LOW,true"})
+  void lowDiskKeepsOnlyTheLatestSnapshotAndTheOpenSegment(DiskSpace space, boolean restarts)
+      throws IOException {
     if (restarts) {
       restart();
     }
 
     await()
         .untilAsserted(() -> {
-          cluster.host(node).setLowOnDisk(true);
+          cluster.host(node).setDiskSpace(space);
           assertThat(logBytes()).isLessThan(settings.segmentBytes() + settings.entryBytesMax());
           assertThat(cluster.snapshots(node, group).named()).hasSize(1);
         });

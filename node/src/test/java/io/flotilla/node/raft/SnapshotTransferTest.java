@@ -184,7 +184,7 @@ class SnapshotTransferTest {
     CompletableFuture<Void> resumed = startAndHoldSecondChunk();
     NodeId leader = cluster.leader(group);
     writeAndSnapshot(20);
-    cluster.host(leader).setLowOnDisk(true);
+    cluster.host(leader).setDiskSpace(DiskSpace.LOW);
     long first = cluster.status(leader, group).logFirst();
     assertThat(first).isGreaterThan(last.index() + 1);
 
@@ -192,6 +192,42 @@ class SnapshotTransferTest {
     assertThat(cluster.status(leader, group).logFirst()).isGreaterThan(first);
     resumed.complete(null);
     cluster.awaitApplied(lagging, group, end.index());
+  }
+
+  @Test
+  void nearlyLowDiskKeepsTheFileAndTheLogOfATransfer() throws Exception {
+    NodeId leader = cluster.leader(group);
+    cluster.host(leader).setDiskSpace(DiskSpace.NEARLY_LOW);
+    startWithLinkBrokenAt(12_000_000);
+    long bytes = snapshotBytes();
+    LogPosition end = writeAndSnapshot(20);
+    cluster.host(leader).setDiskSpace(DiskSpace.NEARLY_LOW);
+
+    assertCatchesUpAfterReceiving(bytes, end);
+    assertThat(cluster.snapshots(lagging, group).latestIndex()).isEqualTo(last.index());
+    await()
+        .untilAsserted(() -> {
+          cluster.host(leader).setDiskSpace(DiskSpace.NEARLY_LOW);
+          assertThat(cluster.snapshots(leader, group).named()).hasSize(1);
+          assertThat(cluster.status(leader, group).logFirst()).isGreaterThan(last.index() + 1);
+        });
+  }
+
+  @Test
+  void transferDelaysASnapshotThatFreesSpaceUntilTheDiskIsLow() throws Exception {
+    NodeId leader = cluster.leader(group);
+    startWithLinkBrokenAt(5_000_000);
+    for (int i = 0; i < 80; i++) { // More than the smallest gain that is worth a snapshot.
+      cluster.write(group, TEXT);
+    }
+
+    cluster.host(leader).setDiskSpace(DiskSpace.NEARLY_LOW);
+    cluster.host(leader).snapshotToFreeSpace(() -> Long.MAX_VALUE);
+    assertThat(cluster.snapshots(leader, group).latestIndex()).isEqualTo(last.index());
+
+    cluster.host(leader).setDiskSpace(DiskSpace.LOW);
+    cluster.host(leader).snapshotToFreeSpace(() -> Long.MAX_VALUE);
+    assertThat(cluster.snapshots(leader, group).latestIndex()).isGreaterThan(last.index());
   }
 
   /** Ratis's election timer is off while it counts an operation as outstanding. */
