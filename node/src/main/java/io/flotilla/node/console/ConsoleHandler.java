@@ -9,6 +9,7 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.proto.console.HistoryRequest;
 import io.flotilla.proto.json.JsonMapping;
 import java.io.IOException;
+import java.io.OutputStream;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.Semaphore;
@@ -81,7 +82,11 @@ public final class ConsoleHandler implements HttpHandler {
         exchange.sendResponseHeaders(response.status(), -1);
       } else {
         exchange.sendResponseHeaders(response.status(), response.body().length);
-        exchange.getResponseBody().write(response.body());
+        // Closing only the exchange hides a failure, and the JDK then counts the connection
+        // forever.
+        try (OutputStream out = exchange.getResponseBody()) {
+          out.write(response.body());
+        }
       }
     }
   }

@@ -3,11 +3,13 @@ package io.flotilla.node.console;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
+import com.sun.net.httpserver.HttpHandler;
 import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.metrics.HttpEndpoint;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.testing.TestPorts;
+import java.io.FilterOutputStream;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
@@ -16,6 +18,7 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -38,14 +41,18 @@ final class ConsoleHandlerTest {
   }
 
   private void listen(ClusterSecret required) throws IOException {
-    port = TestPorts.one();
     AllowedHosts hosts = new AllowedHosts(List.of("N1.example.com"));
+    listen(new ConsoleHandler(hosts, required, source, new StateFeed(source)));
+  }
+
+  private void listen(HttpHandler console) throws IOException {
+    port = TestPorts.one();
     resources.add(
         new HttpEndpoint(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
             () -> "a_metric 1\n",
             () -> "",
-            new ConsoleHandler(hosts, required, source, new StateFeed(source)),
+            console,
             null));
   }
 
@@ -99,6 +106,34 @@ final class ConsoleHandlerTest {
     assertThat(call("GET " + path, LOCAL, TOKEN)).startsWith("HTTP/1.1 200");
     assertThat(call("GET " + path, LOCAL, "Authorization: Bearer second"))
         .startsWith("HTTP/1.1 200");
+  }
+
+  /** The JDK's server forgets a broken connection only if the handler throws. */
+  @Test
+  void failureToFinishAResponseReachesTheServer() throws IOException {
+    ConsoleHandler console =
+        new ConsoleHandler(new AllowedHosts(List.of()), secret, source, new StateFeed(source));
+    AtomicBoolean hasThrown = new AtomicBoolean();
+    listen(exchange -> {
+      exchange.setStreams(
+          null,
+          new FilterOutputStream(exchange.getResponseBody()) {
+            @Override
+            public void flush() throws IOException {
+              throw new IOException("Connection reset");
+            }
+          });
+      try {
+        console.handle(exchange);
+      } catch (IOException e) {
+        hasThrown.set(true);
+        throw e;
+      }
+    });
+
+    send("GET /missing", LOCAL);
+
+    await().untilTrue(hasThrown);
   }
 
   @Test
