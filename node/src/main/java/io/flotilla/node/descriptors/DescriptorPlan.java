@@ -1,6 +1,7 @@
 package io.flotilla.node.descriptors;
 
 import com.sun.management.UnixOperatingSystemMXBean;
+import io.flotilla.node.metrics.HttpEndpoint;
 import java.lang.management.ManagementFactory;
 
 /**
@@ -41,8 +42,8 @@ public record DescriptorPlan(
   /** The admin, peer and Raft ports. */
   private static final int NODE_PORTS = 3;
 
-  /** Those, the HTTP port, and the client ports' sockets that are not clients. */
-  private static final int SHARES = NODE_PORTS + 2;
+  /** Those, and the client ports' sockets that are not clients. The HTTP port has a fifth. */
+  private static final int SHARES = NODE_PORTS + 1;
 
   private static final int MIN_SHARE = 64;
   private static final int MAX_SHARE = 4096;
@@ -80,7 +81,11 @@ public record DescriptorPlan(
 
   /** The connections of the HTTP port. They do not depend on the size of the cluster. */
   public int httpSockets() {
-    return share(limit);
+    return httpSockets(share(limit));
+  }
+
+  private static int httpSockets(int share) {
+    return Math.max(share, HttpEndpoint.MIN_CONNECTIONS);
   }
 
   /** The connections of each of the admin, peer and Raft ports. */
@@ -119,6 +124,7 @@ public record DescriptorPlan(
         + (long) FILES_PER_LOOP * eventLoops
         + (long) FILES_PER_REPLICA * replicas
         + (long) (OUTBOUND_PER_NODE + NODE_PORTS * INBOUND_PER_NODE) * nodes
-        + (long) SHARES * share;
+        + (long) SHARES * share
+        + httpSockets(share);
   }
 }

@@ -30,6 +30,15 @@ public final class HttpEndpoint implements AutoCloseable {
   /** Far more than there are scrapers, and few enough to leave threads for health checks. */
   static final int MAX_QUEUED_SCRAPES = 16;
 
+  /**
+   * The lowest useful limit on connections. The JDK closes a new connection at the limit, so slow
+   * clients must lose their threads before that.
+   */
+  public static final int MIN_CONNECTIONS = HttpThreads.MAX_RUNNING + 16;
+
+  /** The time to send a request. It excludes the wait for the response, as in a long poll. */
+  private static final int MAX_REQUEST_SECONDS = 5;
+
   private final HttpServer server;
   private final HttpThreads threads = new HttpThreads();
   private final WorkQueue scrapes = new WorkQueue("scrape", 1, MAX_QUEUED_SCRAPES);
@@ -42,6 +51,7 @@ public final class HttpEndpoint implements AutoCloseable {
   /** Limits the connections of every endpoint in this process. Call before the first is created. */
   public static void limitConnections(int max) {
     System.setProperty("jdk.httpserver.maxConnections", Integer.toString(max));
+    System.setProperty("sun.net.httpserver.maxReqTime", Integer.toString(MAX_REQUEST_SECONDS));
   }
 
   /** Starts listening; fails if the port cannot be bound. */

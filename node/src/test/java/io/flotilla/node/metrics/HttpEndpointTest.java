@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpExchange;
+import io.flotilla.node.descriptors.DescriptorPlan;
 import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.IOException;
@@ -80,6 +81,12 @@ final class HttpEndpointTest {
       }
     }
     return answered;
+  }
+
+  @Test
+  void fewOpenFilesStillAllowMoreConnectionsThanThreads() {
+    assertThat(new DescriptorPlan(1024, 10_000, 9, 3, 4).httpSockets())
+        .isGreaterThan(HttpThreads.MAX_RUNNING);
   }
 
   @Test
