@@ -11,6 +11,8 @@ import java.util.stream.IntStream;
 
 /** A cluster that {@code flotilla up} starts. Its nodes are not children of this process. */
 public final class UpCluster extends LaunchedCluster {
+  private static final int TAIL_LINES = 5;
+
   private final boolean isTemporary;
   private boolean keepsFiles;
   private boolean closed;
@@ -72,7 +74,23 @@ public final class UpCluster extends LaunchedCluster {
                   : List.of("--set", key + "=" + value)));
     }
     arguments.addAll(List.of(options));
-    return succeed(arguments.toArray(String[]::new));
+    try {
+      return succeed(arguments.toArray(String[]::new));
+    } catch (LaunchException e) {
+      throw new LaunchException(e.getMessage() + logTails());
+    }
+  }
+
+  /** CI keeps the message of a failure, but not the files that it names. */
+  private String logTails() {
+    StringBuilder tails = new StringBuilder();
+    for (int node = 0; node < nodes(); node++) {
+      List<String> lines = log(node).lines().toList();
+      for (String line : lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size())) {
+        tails.append('\n').append(nameOf(node)).append(": ").append(line);
+      }
+    }
+    return tails.toString();
   }
 
   private boolean exists() {

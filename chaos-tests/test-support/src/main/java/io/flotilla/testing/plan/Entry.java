@@ -45,6 +45,15 @@ record Entry(String tier, double seconds, Job job) {
     return tier.equals(FIXED) || tier.equals(QUICK) ? Plan.TEST : tier;
   }
 
+  /** Returns how many jobs bin/test runs side by side in this job's execution. */
+  int forks() {
+    return switch (job.kind()) {
+      case STEP -> 1;
+      case INTEGRATION -> job.module().equals("node") ? 3 : tier.equals(CORE) ? 1 : 2;
+      case SMOKE, FULL, UNIT -> 2;
+    };
+  }
+
   Entry in(String newTier) {
     return new Entry(newTier, seconds, job);
   }

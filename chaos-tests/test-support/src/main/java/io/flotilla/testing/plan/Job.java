@@ -30,15 +30,6 @@ record Job(Kind kind, String module, String name) implements Comparable<Job> {
     return (kind == Kind.FULL ? Kind.UNIT : kind) + " " + module;
   }
 
-  /** Returns how many jobs bin/test runs side by side in this job's execution. */
-  int forks() {
-    return switch (kind) {
-      case STEP -> 1;
-      case INTEGRATION -> module.equals("node") ? 3 : 2;
-      case SMOKE, FULL, UNIT -> 2;
-    };
-  }
-
   /** Returns the seconds that this job counts for until it has a record. */
   double defaultSeconds() {
     return kind == Kind.UNIT ? 3 : 30;

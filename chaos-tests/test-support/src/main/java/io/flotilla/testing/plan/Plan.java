@@ -82,7 +82,7 @@ final class Plan {
         entries(part).stream().collect(groupingBy(entry -> entry.job().execution())).values()) {
       DoubleSummaryStatistics seconds =
           execution.stream().mapToDouble(Entry::seconds).summaryStatistics();
-      int forks = execution.getFirst().job().forks();
+      int forks = execution.getFirst().forks();
       double others = execution.size() <= forks ? 0 : seconds.getSum() - seconds.getMax();
       total += others / forks + seconds.getMax();
     }

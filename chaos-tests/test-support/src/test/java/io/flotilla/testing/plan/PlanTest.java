@@ -42,6 +42,12 @@ final class PlanTest {
   }
 
   @Test
+  void clustersOfProcessesInCoreRunOneAtATime() {
+    assertThat(plan("core 10 integration m A", "core 30 integration m B").seconds("core"))
+        .isEqualTo(40);
+  }
+
+  @Test
   void durationAssumesThatLongestClassStartsLast() {
     Plan plan = plan("1 10 unit m A", "1 10 full m B", "1 30 unit m C", "1 7 unit other D");
 
