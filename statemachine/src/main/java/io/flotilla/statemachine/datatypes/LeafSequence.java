@@ -23,7 +23,8 @@ import org.jspecify.annotations.Nullable;
  * 30,000 leaves in about a hundred branches. Counts and keys are stored contiguously in the
  * branches, so a search touches two or three arrays and one leaf. The tree is never rebuilt. One
  * operation moves at most a leaf, a branch's three arrays and the root's references, so no command
- * stalls on a large value.
+ * stalls on a large value. A single leaf has no branch: most hashes with one long value, streams
+ * and sets of field TTLs are that small.
  *
  * <p>Leaf boundaries depend on history and are not observable. Commands, cursors and snapshots see
  * only ranks and records, in the order that the value defines.
@@ -35,9 +36,9 @@ import org.jspecify.annotations.Nullable;
  * <p>A <i>position</i> packs a leaf's branch index and leaf index into one {@code int}. It is valid
  * until leaves are added or removed.
  *
- * <p>Invariants: no branch or leaf is empty; counts and keys match their leaves; keys are
- * nondecreasing; {@code records} is the sum of all counts and {@code recordBytes} the sum of all
- * lengths.
+ * <p>Invariants: there are branches only for two or more leaves; no branch or leaf is empty; counts
+ * and keys match their leaves; keys are nondecreasing; {@code records} is the sum of all counts and
+ * {@code recordBytes} the sum of all lengths.
  */
 final class LeafSequence {
   /** No position. */
@@ -55,8 +56,11 @@ final class LeafSequence {
   /** A reference, a count and a key. */
   private static final int BRANCH_BYTES_PER_LEAF = 20;
 
-  /** This object, its owner and the headers of the root's arrays. */
-  static final int ROOT_HEAP_BYTES = 128;
+  /** This object and its owner. */
+  private static final int OBJECT_BYTES = 88;
+
+  /** The same with the headers of the root's arrays. */
+  static final int ROOT_HEAP_BYTES = OBJECT_BYTES + 48;
 
   /** A branch with its place in the root, and its arrays at their smallest. */
   static final int BRANCH_HEAP_BYTES = 104;
@@ -67,10 +71,18 @@ final class LeafSequence {
   private static final int LEAF_BITS = 10;
   private static final int LEAF_MASK = (1 << LEAF_BITS) - 1;
 
-  private Branch[] branches;
-  private long[] branchKeys;
-  private long[] branchRecords;
+  private static final Branch[] NO_BRANCHES = {};
+  private static final long[] NO_NUMBERS = {};
+
+  private Branch[] branches = NO_BRANCHES;
+  private long[] branchKeys = NO_NUMBERS;
+  private long[] branchRecords = NO_NUMBERS;
   private int size;
+
+  /** The leaf at position 0, if there is no other. */
+  private @Nullable Leaf only;
+
+  private long onlyKey;
   private long records;
   private long recordBytes;
   private Object owner = new Object();
@@ -85,18 +97,17 @@ final class LeafSequence {
   private @Nullable LongConsumer copyListener;
 
   /** Creates an empty sequence. */
-  LeafSequence() {
-    branches = new Branch[0];
-    branchKeys = new long[0];
-    branchRecords = new long[0];
-  }
+  LeafSequence() {}
 
   /** Copies a sequence that is never modified again, without writing to it. */
   LeafSequence(LeafSequence other) {
-    branches = Arrays.copyOf(other.branches, other.size);
-    branchKeys = Arrays.copyOf(other.branchKeys, other.size);
-    branchRecords = Arrays.copyOf(other.branchRecords, other.size);
+    branches = other.branches;
+    branchKeys = other.branchKeys;
+    branchRecords = other.branchRecords;
     size = other.size;
+    resizeRoot(size);
+    only = other.only;
+    onlyKey = other.onlyKey;
     records = other.records;
     recordBytes = other.recordBytes;
     leafHeapBytes = other.leafHeapBytes;
@@ -198,16 +209,16 @@ final class LeafSequence {
 
   /** The number of leaves. */
   int leaves() {
-    int leaves = 0;
+    int leaves = only == null ? 0 : 1;
     for (int i = 0; i < size; i++) {
       leaves += branches[i].size;
     }
     return leaves;
   }
 
-  /** The number of branches. */
+  /** The number of branches, where a single leaf counts as one. */
   int branches() {
-    return size;
+    return only == null ? size : 1;
   }
 
   /** Bytes of the leaves' arrays. */
@@ -242,7 +253,8 @@ final class LeafSequence {
 
   /** The same without padding. */
   long heapBytes() {
-    return ROOT_HEAP_BYTES + (long) BRANCH_HEAP_BYTES * size + leafHeapBytes;
+    return leafHeapBytes
+        + (size == 0 ? OBJECT_BYTES : ROOT_HEAP_BYTES + (long) BRANCH_HEAP_BYTES * size);
   }
 
   private void countHeap(int capacity, int sign) {
@@ -259,23 +271,26 @@ final class LeafSequence {
 
   /** Whether there are no leaves. */
   boolean isEmpty() {
-    return size == 0;
+    return size == 0 && only == null;
   }
 
   // ---------------------------------------------------------------- iteration
 
   /** The first position, or {@link #NONE}. */
   int first() {
-    return size == 0 ? NONE : 0;
+    return isEmpty() ? NONE : 0;
   }
 
   /** The last position, or {@link #NONE}. */
   int last() {
-    return size == 0 ? NONE : position(size - 1, branches[size - 1].size - 1);
+    return size == 0 ? first() : position(size - 1, branches[size - 1].size - 1);
   }
 
   /** The next position, or {@link #NONE}. */
   int next(int position) {
+    if (only != null) {
+      return NONE;
+    }
     int branch = position >>> LEAF_BITS;
     if ((position & LEAF_MASK) + 1 < branches[branch].size) {
       return position + 1;
@@ -294,12 +309,12 @@ final class LeafSequence {
 
   /** The leaf at this position. It must not be modified. */
   Leaf leaf(int position) {
-    return branches[position >>> LEAF_BITS].at(position & LEAF_MASK);
+    return only != null ? only : branches[position >>> LEAF_BITS].at(position & LEAF_MASK);
   }
 
   /** The sort key of the first record in the leaf at this position. */
   long key(int position) {
-    return branches[position >>> LEAF_BITS].keys[position & LEAF_MASK];
+    return only != null ? onlyKey : branches[position >>> LEAF_BITS].keys[position & LEAF_MASK];
   }
 
   private static int position(int branch, int leaf) {
@@ -313,6 +328,9 @@ final class LeafSequence {
    * the rank within the leaf in the low 32.
    */
   long locate(long rank) {
+    if (only != null) {
+      return rank;
+    }
     int branch = 0;
     long remaining = rank;
     while (remaining >= branchRecords[branch]) {
@@ -330,6 +348,9 @@ final class LeafSequence {
 
   /** The number of records before the leaf at this position. */
   long recordsBefore(int position) {
+    if (only != null) {
+      return 0;
+    }
     long before = 0;
     int branch = position >>> LEAF_BITS;
     for (int i = 0; i < branch; i++) {
@@ -348,6 +369,9 @@ final class LeafSequence {
    * the target with a leaf's first record. The sequence must not be empty.
    */
   int floor(long key, ToIntFunction<Leaf> order) {
+    if (only != null) {
+      return 0;
+    }
     int low = 0;
     int high = size - 1;
     while (low < high) {
@@ -379,13 +403,16 @@ final class LeafSequence {
   /** Returns the leaf at this position for modification. Call {@link #changed} afterward. */
   @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   Leaf writable(int position) {
-    Branch branch = writableBranch(position >>> LEAF_BITS);
-    Leaf leaf = branch.at(position & LEAF_MASK);
+    Leaf leaf = leaf(position);
     if (leaf.owner != owner) {
       unsharedBytes += leaf.footprint();
       reportCopy(leaf.footprint());
       leaf = leaf.copy(owner);
-      branch.leaves[position & LEAF_MASK] = leaf;
+      if (only != null) {
+        only = leaf;
+      } else {
+        writableBranch(position >>> LEAF_BITS).leaves[position & LEAF_MASK] = leaf;
+      }
       resized(leaf); // the copy has no free space
     }
     return leaf;
@@ -423,6 +450,12 @@ final class LeafSequence {
 
   /** Records a modified leaf's count and the sort key of its first record. */
   void changed(int position, long key) {
+    if (only != null) {
+      records = only.count;
+      onlyKey = key;
+      resized(only);
+      return;
+    }
     Branch branch = writableBranch(position >>> LEAF_BITS);
     int leaf = position & LEAF_MASK;
     int growth = branch.at(leaf).count - branch.counts[leaf];
@@ -453,18 +486,19 @@ final class LeafSequence {
 
   /** Inserts a leaf after the given position, or at the front for {@link #NONE}. */
   void insertAfter(int position, Leaf leaf, long key) {
+    if (only != null) {
+      moveIntoBranch(only);
+    }
     leaf.owner = owner;
-    link(position, leaf, key);
-  }
-
-  private void link(int position, Leaf leaf, long key) {
     records += leaf.count;
     leaf.countedBytes = leaf.length();
     recordBytes += leaf.length();
     leaf.countedCapacity = leaf.capacity();
     countHeap(leaf.countedCapacity, 1);
     if (size == 0) {
-      insertBranch(0, new Branch(owner));
+      only = leaf;
+      onlyKey = key;
+      return;
     }
     int inBranch = position == NONE ? 0 : position >>> LEAF_BITS;
     Branch branch = writableBranch(inBranch);
@@ -475,6 +509,16 @@ final class LeafSequence {
       updateRoot(inBranch + 1);
     }
     updateRoot(inBranch);
+  }
+
+  /** Keeps the recorded count, because the caller may report a change of this leaf later. */
+  private void moveIntoBranch(Leaf single) {
+    Branch branch = new Branch(owner);
+    branch.insert(0, single, onlyKey);
+    branch.counts[0] = Math.toIntExact(records);
+    branch.records = records;
+    only = null;
+    insertBranch(0, branch);
   }
 
   private void insertBranch(int at, Branch branch) {
@@ -489,22 +533,37 @@ final class LeafSequence {
   }
 
   private void resizeRoot(int capacity) {
-    branches = Arrays.copyOf(branches, capacity);
-    branchKeys = Arrays.copyOf(branchKeys, capacity);
-    branchRecords = Arrays.copyOf(branchRecords, capacity);
+    branches = capacity == 0 ? NO_BRANCHES : Arrays.copyOf(branches, capacity);
+    branchKeys = capacity == 0 ? NO_NUMBERS : Arrays.copyOf(branchKeys, capacity);
+    branchRecords = capacity == 0 ? NO_NUMBERS : Arrays.copyOf(branchRecords, capacity);
   }
 
   /** Removes the leaf at this position. */
   @SuppressWarnings("ReferenceEquality") // owners are identity tokens
   void remove(int position) {
-    if (leaf(position).owner != owner) {
-      unsharedBytes += leaf(position).footprint();
+    Leaf leaf = leaf(position);
+    if (leaf.owner != owner) {
+      unsharedBytes += leaf.footprint();
     }
+    recordBytes -= leaf.countedBytes;
+    countHeap(leaf.countedCapacity, -1);
+    if (only != null) {
+      only = null;
+      records = 0;
+      return;
+    }
+    removeFromBranch(position);
+    if (size == 1 && branches[0].size == 1) {
+      only = branches[0].at(0);
+      onlyKey = branches[0].keys[0];
+      removeBranch(0);
+    }
+  }
+
+  private void removeFromBranch(int position) {
     int inBranch = position >>> LEAF_BITS;
     Branch branch = writableBranch(inBranch);
     records -= branch.counts[position & LEAF_MASK];
-    recordBytes -= branch.at(position & LEAF_MASK).countedBytes;
-    countHeap(branch.at(position & LEAF_MASK).countedCapacity, -1);
     branch.remove(position & LEAF_MASK);
     if (branch.size == 0) {
       removeBranch(inBranch);
@@ -537,6 +596,9 @@ final class LeafSequence {
    * limits.
    */
   void maybeJoin(int position, int maxBytes, int maxCount) {
+    if (only != null) {
+      return;
+    }
     Branch branch = branches[position >>> LEAF_BITS];
     int leaf = position & LEAF_MASK;
     if (!maybeJoin(position, branch, leaf, maxBytes, maxCount) && leaf > 0) {
@@ -581,6 +643,9 @@ final class LeafSequence {
 
   /** Returns the leaves in order, valid until the next change. */
   Leaf[] all() {
+    if (only != null) {
+      return new Leaf[] {only};
+    }
     Leaf[] all = new Leaf[leaves()];
     int next = 0;
     for (int i = 0; i < size; i++) {
@@ -592,31 +657,34 @@ final class LeafSequence {
 
   /** Checks the invariants; for tests. */
   void validate() {
-    long sum = 0;
-    long bytes = 0;
-    HeapTally heap = new HeapTally();
-    long lastKey = Long.MIN_VALUE;
+    check(leaves() == 1 ? size == 0 : only == null, "a single leaf has a branch");
     for (int i = 0; i < size; i++) {
       Branch branch = branches[i];
       long inBranch = 0;
       check(branch.size > 0, "empty branch");
       for (int j = 0; j < branch.size; j++) {
-        Leaf leaf = branch.at(j);
-        check(leaf.count > 0, "empty leaf");
-        check(leaf.count == branch.counts[j], "leaf count mismatch");
-        check(branch.keys[j] >= lastKey, "keys are not in ascending order");
-        check(0 <= leaf.start && leaf.start < leaf.end, "leaf has no bytes");
-        check(leaf.end <= leaf.array.length, "leaf extends past the end of its array");
-        lastKey = branch.keys[j];
-        inBranch += leaf.count;
-        bytes += leaf.length();
-        heap.add(LEAF_HEAP_BYTES);
-        heap.addArray(leaf.capacity());
+        check(branch.at(j).count == branch.counts[j], "leaf count mismatch");
+        inBranch += branch.counts[j];
       }
       check(inBranch == branch.records, "branch record count mismatch");
       check(inBranch == branchRecords[i], "root and branch record counts differ");
       check(branch.keys[0] == branchKeys[i], "root and branch keys differ");
-      sum += inBranch;
+    }
+    long sum = 0;
+    long bytes = 0;
+    HeapTally heap = new HeapTally();
+    long lastKey = Long.MIN_VALUE;
+    for (int position = first(); position != NONE; position = next(position)) {
+      Leaf leaf = leaf(position);
+      check(leaf.count > 0, "empty leaf");
+      check(key(position) >= lastKey, "keys are not in ascending order");
+      check(0 <= leaf.start && leaf.start < leaf.end, "leaf has no bytes");
+      check(leaf.end <= leaf.array.length, "leaf extends past the end of its array");
+      lastKey = key(position);
+      sum += leaf.count;
+      bytes += leaf.length();
+      heap.add(LEAF_HEAP_BYTES);
+      heap.addArray(leaf.capacity());
     }
     check(sum == records, "total record count mismatch");
     check(recordBytes == bytes, "total byte count mismatch");

@@ -78,6 +78,13 @@ final class HeapBoundHistoryTest {
   }
 
   @Test
+  void hashesWithOneLongValueAreAdmittedByTheirCountedSize() {
+    repeat(3000, i -> "HSET {tag}" + i + " name n visits 1 text " + "v".repeat(200));
+
+    assertThat(replica.layoutBytes()).isLessThan(replica.countedBytes());
+  }
+
+  @Test
   void everyDatabaseHasBeenUsed() {
     repeat(15, i -> "SET key" + i + " v");
     repeat(15, i -> "MOVE key" + i + " " + (i + 1));
