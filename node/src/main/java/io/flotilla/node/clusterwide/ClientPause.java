@@ -12,10 +12,12 @@ import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Predicate;
+import java.util.stream.Stream;
 
 /**
  * The effect of CLIENT PAUSE and UNPAUSE: on one node at the cluster port, and on all nodes at the
- * plain port.
+ * plain port. Plain clients reach a leader's data through any node, so its pause holds all of them.
  *
  * <p>Each node stores its latest pause in the {@link SharedValues} under its own name, so that
  * concurrent pauses add up as in Redis. UNPAUSE is one more value, which ends the pauses that have
@@ -25,6 +27,9 @@ import java.util.Map;
  */
 public final class ClientPause {
   private static final String PREFIX = "pause/";
+
+  /** The pauses from leaders' cluster ports, which hold only the plain clients of other nodes. */
+  private static final String PLAIN_ONLY_PREFIX = "plain-pause/";
 
   /** Sorts before the pauses, so that a node that catches up never applies one that has ended. */
   private static final String END = PREFIX;
@@ -37,10 +42,14 @@ public final class ClientPause {
     this.shared = shared;
     shared.subscribe(
         PREFIX,
-        (context, name, text) ->
-            context.clients().sharedPause(context.wallMillis(), current(context)));
-    queries.serve(
-        Query.CLIENT_PAUSE,
+        (context, name, text) -> {
+          context.clients().sharedPause(context.wallMillis(), current(context, PREFIX));
+          context.clients().plainPause(current(context, PLAIN_ONLY_PREFIX));
+        });
+    shared.subscribe(
+        PLAIN_ONLY_PREFIX,
+        (context, name, text) -> context.clients().plainPause(current(context, PLAIN_ONLY_PREFIX)));
+    PeerQueries.Handler confirm =
         request -> {
           shared.merge(request.context(), List.of(request.argv()));
           return WritesInFlight.await(request.context(), queries.timeout())
@@ -48,7 +57,10 @@ public final class ClientPause {
                   done
                       ? List.of(Ascii.bytes(request.context().router().table().self().hex()))
                       : List.of());
-        });
+        };
+    queries.serve(Query.CLIENT_PAUSE, confirm);
+    // A node that does not know this kind of pause must not confirm it.
+    queries.serve(Query.PLAIN_CLIENT_PAUSE, confirm);
   }
 
   /**
@@ -59,33 +71,55 @@ public final class ClientPause {
     SessionContext context = session.context();
     long now = context.wallMillis();
     Pause requested = Pause.starting(now, millis, all);
-    if (!session.isPlain()) {
-      context.clients().pause(now, requested);
+    if (session.isPlain()) {
+      store(context, ownName(context, PREFIX), PREFIX, requested);
+      shared.spread(
+          session,
+          Query.CLIENT_PAUSE,
+          answers -> outcome(context, node -> true, answers),
+          callback);
+      return;
+    }
+    context.clients().pause(now, requested);
+    RouteTable routes = context.router().table();
+    Predicate<ClusterView.Node> isSelf = node -> node.id().equals(routes.self());
+    if (routes.view().hasPlainPorts() && !routes.led().isEmpty()) {
+      String name = ownName(context, PLAIN_ONLY_PREFIX);
+      store(context, name, name, requested);
+      shared.spread(
+          session,
+          Query.PLAIN_CLIENT_PAUSE,
+          answers -> outcome(context, isSelf.or(node -> node.plain() != null), answers),
+          callback);
+    } else {
       queries.askAll(
           session,
           Query.CLIENT_PAUSE,
           new byte[0][],
-          answers -> outcome(session, answers),
+          answers -> outcome(context, isSelf, answers),
           callback);
-      return;
     }
-    synchronized (this) {
-      Pause pause = requested.with(current(context), now);
-      shared.put(
-          context,
-          PREFIX + context.router().table().self().hex(),
-          Math.max(0, pause.untilMillis() - now) + " " + pause.all());
-    }
-    shared.spread(session, Query.CLIENT_PAUSE, answers -> outcome(session, answers), callback);
+  }
+
+  /** Stores a pause, combined with those whose names start with the prefix. */
+  private synchronized void store(
+      SessionContext context, String name, String prefix, Pause requested) {
+    long now = context.wallMillis();
+    Pause pause = requested.with(current(context, prefix), now);
+    shared.put(context, name, Math.max(0, pause.untilMillis() - now) + " " + pause.all());
+  }
+
+  private static String ownName(SessionContext context, String prefix) {
+    return prefix + context.router().table().self().hex();
   }
 
   /** Each node that has paused, and has no write in flight, answers with its ID. */
-  private static Reply outcome(Session session, List<List<byte[]>> answers) {
-    RouteTable routes = session.context().router().table();
+  private static Reply outcome(
+      SessionContext context, Predicate<ClusterView.Node> mustConfirm, List<List<byte[]>> answers) {
     List<String> paused = answers.stream().flatMap(List::stream).map(Ascii::text).toList();
     List<String> missing =
-        routes.view().nodes().values().stream()
-            .filter(node -> session.isPlain() || node.id().equals(routes.self()))
+        context.router().table().view().nodes().values().stream()
+            .filter(mustConfirm)
             .filter(node -> !paused.contains(node.id().hex()))
             .map(ClusterView.Node::name)
             .toList();
@@ -94,24 +128,41 @@ public final class ClientPause {
         : Unconfirmed.error("the pause has begun", missing, "write");
   }
 
-  /** Ends the pause. */
+  /** Ends the pause. A cluster port also ends that of a node which no longer leads any shard. */
   public void end(Session session, ReplyCallback callback) {
-    session.context().clients().unpause();
-    if (session.isPlain()) {
-      shared.put(session.context(), END, "");
-      shared.spread(session, callback);
-    } else {
+    SessionContext context = session.context();
+    context.clients().unpause();
+    List<String> ended = session.isPlain() ? List.of(END) : endedAtClusterPort(context);
+    ended.forEach(name -> shared.put(context, name, session.isPlain() ? "" : "0 false"));
+    if (ended.isEmpty()) {
       callback.complete(Reply.OK);
+    } else {
+      shared.spread(session, callback);
     }
   }
 
-  private Pause current(SessionContext context) {
+  private List<String> endedAtClusterPort(SessionContext context) {
+    RouteTable routes = context.router().table();
+    List<String> ofOtherLeaders =
+        routes.view().shards().stream()
+            .flatMap(shard -> Stream.ofNullable(routes.leader(shard)))
+            .filter(leader -> !leader.equals(routes.self()))
+            .map(leader -> PLAIN_ONLY_PREFIX + leader.hex())
+            .toList();
+    return shared.all().keySet().stream()
+        .filter(name -> name.startsWith(PLAIN_ONLY_PREFIX) && !ofOtherLeaders.contains(name))
+        .filter(name -> current(context, name).isActive(context.wallMillis()))
+        .toList();
+  }
+
+  /** Combines the pauses whose names start with this prefix. */
+  private Pause current(SessionContext context, String prefix) {
     Map<String, SharedValues.Value> values = shared.all();
     SharedValues.Value end = values.get(END);
     Pause pause = Pause.NONE;
     for (var each : values.entrySet()) {
       SharedValues.Value value = each.getValue();
-      if (each.getKey().startsWith(PREFIX) && (end == null || value.version() > end.version())) {
+      if (each.getKey().startsWith(prefix) && (end == null || value.version() > end.version())) {
         String[] fields = value.text().split(" ", -1);
         Pause ofNode =
             Pause.starting(

@@ -97,7 +97,8 @@ public final class PeerQueries {
     LATENCY_RESET(20),
     LATENCY_HISTOGRAM(21),
     ACL_LOG(22),
-    ACL_LOG_RESET(23);
+    ACL_LOG_RESET(23),
+    PLAIN_CLIENT_PAUSE(24);
 
     private final int number;
 

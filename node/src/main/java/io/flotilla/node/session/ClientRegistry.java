@@ -32,6 +32,8 @@ public final class ClientRegistry {
   /** The combination of this node's pause and that of all nodes. */
   private volatile Pause pause = Pause.NONE;
 
+  private volatile Pause plainPause = Pause.NONE;
+
   /** The number of connected clients. */
   public int count() {
     return count.get();
@@ -112,6 +114,20 @@ public final class ClientRegistry {
   /** The pause in effect, which may have expired. */
   public Pause pause() {
     return pause;
+  }
+
+  /** The pause in effect for a client, which may have expired. */
+  public Pause pauseOf(Session session) {
+    Pause ofPlain = plainPause;
+    return session.isPlain() && ofPlain.untilMillis() > 0
+        ? pause.with(ofPlain, session.context().wallMillis())
+        : pause;
+  }
+
+  /** Replaces the pause that applies only to plain clients, and that {@link #unpause} leaves. */
+  public void plainPause(Pause value) {
+    plainPause = value;
+    List.copyOf(paused).forEach(Session::scheduleRecheck);
   }
 
   /** Replaces the pause that applies to all nodes. */

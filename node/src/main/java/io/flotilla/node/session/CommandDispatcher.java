@@ -287,7 +287,7 @@ final class CommandDispatcher {
   }
 
   private boolean isPaused(ClientRequest request) {
-    Pause pause = context.clients().pause();
+    Pause pause = context.clients().pauseOf(session);
     return pause.untilMillis() > 0
         && session.client().type() != ClientType.REPLICA
         && pause.untilMillis() > context.wallMillis()
@@ -318,7 +318,8 @@ final class CommandDispatcher {
   private void pause(ClientRequest request) {
     hold(request, Reason.PAUSED);
     context.clients().addPaused(session);
-    long millis = Math.max(1, context.clients().pause().untilMillis() - context.wallMillis());
+    long millis =
+        Math.max(1, context.clients().pauseOf(session).untilMillis() - context.wallMillis());
     long delayNanos = TimeUnit.MILLISECONDS.toNanos(millis);
     cancelPauseTimer = session.connection().loop().scheduleCancelable(this::recheck, delayNanos);
   }

@@ -126,7 +126,7 @@ public final class KeyDeletion implements SessionFeature {
       closed();
     } else if (shard == null || context.forwarder() == null) {
       result.complete(ErrorReplies.NOT_SERVED);
-    } else if (context.clients().pause().isActive(context.wallMillis())) {
+    } else if (context.clients().pauseOf(session).isActive(context.wallMillis())) {
       session
           .connection()
           .loop()

@@ -89,10 +89,28 @@ final class PlainAdministrationTest {
     a.expect("CLIENT PAUSE 600000 WRITE", "OK");
     c.expect("GET paused", "nil").expect("CLIENT UNPAUSE", "OK");
     b.expectNext("OK");
+  }
 
-    connect("n1", "client").expect("CLIENT PAUSE 600000 WRITE", "OK");
-    b.expect("SET paused 2", "OK");
-    connect("n1", "client").expect("CLIENT UNPAUSE", "OK");
+  @Test
+  void pauseAtClusterPortOfLeaderHoldsPlainClientsOfOtherNodesButNoOtherClient() {
+    String leader =
+        nodes.names().stream()
+            .filter(name -> connect(name, "client").call("SET paused 1").equals("OK"))
+            .findFirst()
+            .orElseThrow();
+    String other = leader.equals("n2") ? "n3" : "n2";
+    RespClient atLeader = connect(leader, "client");
+    RespClient atOther = connect(other, "client");
+    RespClient plain = connect(other, "plain");
+
+    atLeader.expect("CLIENT PAUSE 600000 WRITE", "OK");
+    sendAndAwaitBlocked(plain, "SET paused 2");
+    assertThat(atOther.call("SET paused 3")).contains("MOVED");
+    atOther.expect("CLIENT UNPAUSE", "OK");
+    a.expect("GET paused", "\"1\"");
+
+    atLeader.expect("CLIENT UNPAUSE", "OK");
+    plain.expectNext("OK");
   }
 
   /** If each pause waited until its timeout, the clients would give up. */
