@@ -171,7 +171,7 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   }
 
   /** Returns the heap left after keys and logs. */
-  long freeHeapBytes() {
+  public long freeHeapBytes() {
     long thresholdBytes = heapThresholdBytes.applyAsLong(self);
     return Math.max(0, admissibleBytes(thresholdBytes, shardsOn(self).size()) - heapBytes());
   }

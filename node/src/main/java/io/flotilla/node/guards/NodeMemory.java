@@ -12,6 +12,7 @@ import io.flotilla.node.shard.hooks.MemoryReport;
 import io.flotilla.node.shard.hooks.ShardSize;
 import io.flotilla.node.timing.Ticks;
 import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.keyspace.HeapBound;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -285,6 +286,15 @@ public final class NodeMemory implements HeapGauge {
             views.get().nodes().keySet().stream()
                 .mapToLong(node -> reports.of(node).heapBytes())
                 .reduce(heap.maxBytes(), Math::min));
+  }
+
+  /** The heap that such data takes on the node whose regions pad it most. */
+  public long largestHeapBytes(HeapBound bound) {
+    return bound.padding().isNone()
+        ? bound.unpaddedBytes()
+        : views.get().nodes().keySet().stream()
+            .mapToLong(node -> bound.bytes(reports.regionBytesOf(node)))
+            .reduce(bound.unpaddedBytes(), Math::max);
   }
 
   /** Updates the guards and reports to the other nodes. Called at least once a second. */

@@ -14,13 +14,15 @@ import java.util.function.ToLongFunction;
 
 /**
  * Measures slots and the nodes that they move between, and checks them with a {@link
- * MemoryForecast}.
+ * MemoryForecast}: once by their counted size, and once by the heap that they take.
  */
 final class CapacityCheck {
   private final int to;
   private final Map<Integer, Slots> from = new HashMap<>();
+  private final Map<Integer, Slots> heapFrom = new HashMap<>();
   private final Map<String, WeighResponse> responses;
   private final MemoryForecast forecast;
+  private final MemoryForecast heapForecast;
 
   /** Asks the nodes for their sizes, which blocks. */
   CapacityCheck(MigrationRpc rpc, Shard destination, SlotSet slots) {
@@ -41,41 +43,64 @@ final class CapacityCheck {
         rpc.weigh(
             state.getNodesList().stream().filter(node -> nodes.contains(node.getId())).toList(),
             moving);
-    slotCounts.forEach((shard, count) ->
-        from.put(
-            shard.getNumber(),
-            new Slots(count, max(each -> each.getBytesByGroupOrDefault(shard.getGroupId(), 0)))));
+    slotCounts.forEach((shard, count) -> {
+      String group = shard.getGroupId();
+      from.put(
+          shard.getNumber(),
+          new Slots(count, max(each -> each.getBytesByGroupOrDefault(group, 0))));
+      heapFrom.put(
+          shard.getNumber(),
+          new Slots(count, max(each -> each.getHeapBytesByGroupOrDefault(group, 0))));
+    });
+    forecast = forecast(state, destination, WeighResponse::getRoomBytes);
+    heapForecast =
+        forecast(
+            state,
+            destination,
+            each -> each.hasFreeHeapBytes() ? each.getFreeHeapBytes() : Long.MAX_VALUE);
+  }
+
+  private MemoryForecast forecast(
+      MetadataState state, Shard destination, ToLongFunction<WeighResponse> roomBytes) {
     Map<String, MemoryForecast.Report> reports = new HashMap<>();
     responses.forEach((node, each) ->
-        reports.put(node, new MemoryForecast.Report(freeBytes(each, destination), each.getHeap())));
-    forecast =
+        reports.put(
+            node,
+            new MemoryForecast.Report(
+                Math.min(roomBytes.applyAsLong(each), spareBytes(each, destination)),
+                each.getHeap())));
+    MemoryForecast created =
         new MemoryForecast(
             state,
             reports,
             shard -> max(each -> each.getServedBytesByGroupOrDefault(shard.getGroupId(), 0)));
-    forecast.place(destination); // It may have been removed since the caller read it.
+    created.place(destination); // It may have been removed since the caller read it.
+    return created;
   }
 
   /**
    * The data that a node can accept once the destination reserves two copies of the longest string.
    */
-  private long freeBytes(WeighResponse node, Shard destination) {
+  private long spareBytes(WeighResponse node, Shard destination) {
     long growth =
         max(WeighResponse::getLargestStringBytes)
             - node.getLargestStringBytesByGroupOrDefault(destination.getGroupId(), 0);
-    return node.hasSpareBytes()
-        ? Math.min(node.getRoomBytes(), node.getSpareBytes() - 2 * Math.max(0, growth))
-        : node.getRoomBytes();
+    return node.hasSpareBytes() ? node.getSpareBytes() - 2 * Math.max(0, growth) : Long.MAX_VALUE;
   }
 
   /** The size of the slots that are not in the destination yet. */
   long bytes() {
-    return from.values().stream().mapToLong(Slots::bytes).sum();
+    return sum(from);
+  }
+
+  private static long sum(Map<Integer, Slots> slots) {
+    return slots.values().stream().mapToLong(Slots::bytes).sum();
   }
 
   /** Throws a {@link MoveException} unless the slots can move, batch by batch. */
   void checkMove() {
     forecast.moveSlots(from, to, max(WeighResponse::getLargestSlotBytes));
+    heapForecast.checkHeaps(heapFrom, to, max(WeighResponse::getLargestSlotHeapBytes));
   }
 
   /**
@@ -88,6 +113,7 @@ final class CapacityCheck {
     } else {
       forecast.checkHeaps(from, to, bytes());
     }
+    heapForecast.checkHeaps(heapFrom, to, sum(heapFrom));
   }
 
   private long max(ToLongFunction<WeighResponse> field) {

@@ -169,12 +169,14 @@ final class SlotMover {
     MoveSlots request = operation.getMoveSlots();
     boolean smallBatches = request.getFreezeFirst() || brokenExports >= LIVE_ATTEMPTS;
     SlotSet slots =
-        source.read(
-            moves -> moves.batchOf(candidates, smallBatches ? SMALL_BATCH_BYTES : BATCH_BYTES));
-    long bytes = source.read(moves -> moves.bytesOf(slots));
-    if (!hasCapacity(operation, slots, bytes)) {
+        partThatFits(
+            operation,
+            source.read(moves ->
+                moves.batchOf(candidates, smallBatches ? SMALL_BATCH_BYTES : BATCH_BYTES)));
+    if (slots.isEmpty()) {
       return;
     }
+    long bytes = source.read(moves -> moves.bytesOf(slots));
     String id = UUID.randomUUID().toString();
     rpc.change(
         MetadataEntry.newBuilder()
@@ -193,16 +195,20 @@ final class SlotMover {
     }
   }
 
-  private boolean hasCapacity(Operation operation, SlotSet slots, long bytes) {
-    uncheckedBytes += bytes;
+  /** Halves a batch until it fits. If not even one slot does, fails the operation. */
+  private SlotSet partThatFits(Operation operation, SlotSet slots) {
+    uncheckedBytes += source.read(moves -> moves.bytesOf(slots));
     if (uncheckedBytes <= SMALL_BATCH_BYTES) {
-      return true;
+      return slots;
     }
     try {
       new CapacityCheck(rpc, shard(operation.getMoveSlots().getToShard()), slots).checkBatch();
       uncheckedBytes = 0;
-      return true;
+      return slots;
     } catch (MoveException e) {
+      if (slots.size() > 1) {
+        return partThatFits(operation, SlotSet.of(slots.stream().limit(slots.size() / 2)));
+      }
       rpc.change(
           MetadataEntry.newBuilder()
               .setStopOperation(
@@ -211,7 +217,7 @@ final class SlotMover {
                       .setNowMillis(source.nowMillis())
                       .setFailure(String.valueOf(e.getMessage())))
               .build());
-      return false;
+      return SlotSet.NONE;
     }
   }
 

@@ -69,6 +69,7 @@ final class LocalMigrationHandler implements MigrationHandler {
             .setSpareBytes(memory.spareBytes())
             .setEvicts(memory.dataLimit().evicts())
             .setRoomBytes(freeBytes())
+            .setFreeHeapBytes(memory.dataLimit().freeHeapBytes())
             .setHeap(heapLimits());
     for (ShardReplica shard : access.member().shards().shards()) {
       String group = shard.group().toString();
@@ -79,11 +80,17 @@ final class LocalMigrationHandler implements MigrationHandler {
     return weights.build();
   }
 
-  private static WeighResponse.Builder addWeights(
+  private WeighResponse.Builder addWeights(
       WeighResponse.Builder weights, String group, SlotMoves moves, SlotSet slots) {
     SlotSet served = moves.served().served();
     return weights
         .putBytesByGroup(group, moves.bytesOf(slots))
+        .putHeapBytesByGroup(
+            group, memory.largestHeapBytes(moves.heapBoundOf(slots.stream().toArray())))
+        .setLargestSlotHeapBytes(
+            slots.stream()
+                .mapToLong(slot -> memory.largestHeapBytes(moves.heapBoundOf(slot)))
+                .reduce(weights.getLargestSlotHeapBytes(), Math::max))
         .putServedBytesByGroup(group, moves.bytesOf(served))
         .putLargestStringBytesByGroup(group, moves.largestMutableStringBytes(served))
         .setLargestStringBytes(

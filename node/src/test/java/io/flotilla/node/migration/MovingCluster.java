@@ -15,6 +15,7 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotMoves;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.RegionPadding;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.CommandTable;
@@ -62,6 +63,7 @@ public final class MovingCluster implements MigrationRpc {
   int refusedOpens;
 
   long freeBytes = Long.MAX_VALUE;
+  long freeHeapBytes = Long.MAX_VALUE;
   long spareBytes = Long.MAX_VALUE;
 
   private final MetadataStateMachine metadata;
@@ -164,6 +166,14 @@ public final class MovingCluster implements MigrationRpc {
                     WeighResponse.newBuilder()
                         .setRoomBytes(freeBytes)
                         .setSpareBytes(spareBytes)
+                        .setFreeHeapBytes(freeHeapBytes)
+                        .putHeapBytesByGroup(
+                            shard.getGroupId(),
+                            machines
+                                .get(shard.getNumber())
+                                .moves()
+                                .heapBoundOf(slots.stream().toArray())
+                                .bytes(RegionPadding.MIN_REGION_BYTES))
                         .setLargestStringBytes(
                             machines
                                 .get(shard.getNumber())

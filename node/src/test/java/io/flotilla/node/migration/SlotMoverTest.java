@@ -263,6 +263,37 @@ final class SlotMoverTest {
   }
 
   @Test
+  void destinationNeedsHeapForThePaddingOfLongElements() {
+    for (int field = 0; field < 6; field++) {
+      cluster.execute(0, "HSET", "k", "f" + field, "v".repeat(520 << 10));
+    }
+    cluster.freeBytes = 4 << 20;
+    cluster.freeHeapBytes = 4 << 20;
+    assertThatThrownBy(() -> begin(SLOTS))
+        .hasMessage("node n1 of shard 1 has 4 MiB free, but the slots need 7 MiB there");
+
+    cluster.freeHeapBytes = 7 << 20; // maxmemory leaves less, but counts no padding
+    begin(SLOTS);
+    cluster.freeHeapBytes = 4 << 20;
+    cluster.drive(0);
+
+    assertThat(operation().getState()).isEqualTo(Operation.State.STATE_FAILED);
+    assertThat(cluster.execute(0, "HLEN", "k")).isEqualTo(Reply.integer(6));
+  }
+
+  @Test
+  void batchThatDoesNotFitIsDivided() {
+    List<String> keys = List.of("a", "b", "c");
+    keys.forEach(key -> cluster.execute(0, "RPUSH", key, "v".repeat(1100 << 10)));
+    begin(SlotSet.of(keys.stream().mapToInt(key -> HashSlot.of(Ascii.bytes(key)))));
+    cluster.freeHeapBytes = 3 << 20;
+
+    cluster.drive(0);
+
+    assertThat(keys).allMatch(key -> cluster.execute(1, "LLEN", key).equals(Reply.ONE));
+  }
+
+  @Test
   void destinationWithoutMemoryRejectsOrFailsMove() {
     cluster.execute(0, "SETRANGE", "k", "3000000", "v");
     cluster.freeBytes = 1 << 20;

@@ -14,6 +14,7 @@ import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.keyspace.Databases;
+import io.flotilla.statemachine.keyspace.HeapBound;
 import io.flotilla.statemachine.keyspace.KeyspaceEventListener;
 import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
@@ -401,6 +402,11 @@ public final class SlotMoves {
   /** The memory that these slots use on this shard. */
   public long bytesOf(SlotSet slots) {
     return databases().bytesOfSlots(slots);
+  }
+
+  /** See {@link Databases#heapBoundOfSlots}. */
+  public HeapBound heapBoundOf(int... slots) {
+    return databases().heapBoundOfSlots(slots);
   }
 
   /** See {@link Databases#largestMutableStringBytes(SlotSet)}. */

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.expiry.Expirable;
@@ -392,6 +393,21 @@ public final class Databases {
   public long bytesOfSlot(int slot) {
     int anchored = anchoredAt(slot);
     return at(FIRST).bytesOfSlot(slot) + (anchored == FIRST ? 0 : at(anchored).bytesOfAllSlots());
+  }
+
+  /** The part of {@link #heapBound} that moves with these slots. */
+  public HeapBound heapBoundOfSlots(int... slots) {
+    HeapTally layout = new HeapTally();
+    long countedBytes = 0;
+    for (int slot : slots) {
+      countedBytes += bytesOfSlot(slot);
+      at(FIRST).tallyHeapOfSlot(slot, layout);
+      int anchored = anchoredAt(slot);
+      for (int each = 0; anchored != FIRST && each < HashSlot.COUNT; each++) {
+        at(anchored).tallyHeapOfSlot(each, layout);
+      }
+    }
+    return new HeapBound(Math.max(countedBytes, layout.bytes()), layout.padding());
   }
 
   /** The number of keys in one slot, with those of the database whose anchor it is. */

@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.keyspace;
 
 import io.flotilla.statemachine.bytes.HashSlot;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.datatypes.DataType;
@@ -822,6 +823,13 @@ public final class Keyspace {
   public long bytesOfSlot(int slot) {
     SlotTable table = tables[slot];
     return table == null ? 0 : bytes.of(table);
+  }
+
+  void tallyHeapOfSlot(int slot, HeapTally tally) {
+    SlotTable table = tables[slot];
+    if (table != null) {
+      table.heap.addTo(tally);
+    }
   }
 
   private List<SlotTable> tablesOf(SlotSet slots) {

@@ -35,8 +35,8 @@ final class TableHeap {
     assert bytes >= 0 : bytes;
   }
 
-  RegionPadding padding() {
-    return padding;
+  void addTo(HeapTally tally) {
+    tally.add(bytes, padding);
   }
 
   /** Takes a dropped table out of the total, or puts it back for an undo. */
