@@ -95,7 +95,7 @@ final class PlainAdministrationTest {
   void pauseAtClusterPortOfLeaderHoldsPlainClientsOfOtherNodesButNoOtherClient() {
     String leader =
         nodes.names().stream()
-            .filter(name -> connect(name, "client").call("SET paused 1").equals("OK"))
+            .filter(name -> connect(name, "client").call("SET held 1").equals("OK"))
             .findFirst()
             .orElseThrow();
     String other = leader.equals("n2") ? "n3" : "n2";
@@ -104,10 +104,10 @@ final class PlainAdministrationTest {
     RespClient plain = connect(other, "plain");
 
     atLeader.expect("CLIENT PAUSE 600000 WRITE", "OK");
-    sendAndAwaitBlocked(plain, "SET paused 2");
-    assertThat(atOther.call("SET paused 3")).contains("MOVED");
+    sendAndAwaitBlocked(plain, "SET held 2");
+    assertThat(atOther.call("SET held 3")).contains("MOVED");
     atOther.expect("CLIENT UNPAUSE", "OK");
-    a.expect("GET paused", "\"1\"");
+    a.expect("GET held", "\"1\"");
 
     atLeader.expect("CLIENT UNPAUSE", "OK");
     plain.expectNext("OK");
