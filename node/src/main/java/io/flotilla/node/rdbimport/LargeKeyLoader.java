@@ -229,7 +229,7 @@ final class LargeKeyLoader {
 
     long sendPacked(LargeValue value) {
       value.writeParts(this::sendPart);
-      return LargeValueSplitter.writeMetadata(value, tempKey, this);
+      return LargeValueSplitter.writeMetadata(value, tempKey, view.get().featureLevel(), this);
     }
 
     /**

@@ -19,6 +19,7 @@ import io.flotilla.statemachine.datatypes.StreamProducers;
 import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.StringValue;
 import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.rdb.ConsumerTimes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.UnindexedCollection;
 import java.util.ArrayList;
@@ -93,7 +94,7 @@ final class LargeValueSplitter {
   }
 
   /** Like {@link #write}, for what remains after a value's packed parts. */
-  static long writeMetadata(LargeValue value, byte[] key, Sink sink) {
+  static long writeMetadata(LargeValue value, byte[] key, int featureLevel, Sink sink) {
     if (!(value instanceof LargeValue.Built(Value built))) {
       return 0;
     }
@@ -102,7 +103,8 @@ final class LargeValueSplitter {
     if (built instanceof HashValue hash) {
       splitter.fieldTtls(hash);
     }
-    long skipped = built instanceof StreamValue stream ? splitter.streamMetadata(stream) : 0;
+    long skipped =
+        built instanceof StreamValue stream ? splitter.streamMetadata(stream, featureLevel) : 0;
     splitter.flush();
     return skipped;
   }
@@ -139,7 +141,7 @@ final class LargeValueSplitter {
         variadic.end();
       }
       case HashValue hash -> splitter.hash(hash);
-      case StreamValue stream -> skipped = splitter.stream(stream);
+      case StreamValue stream -> skipped = splitter.stream(stream, featureLevel);
       case ModuleValue module -> splitter.module(module, featureLevel);
     }
     splitter.flush();
@@ -302,7 +304,7 @@ final class LargeValueSplitter {
     }
   }
 
-  private long stream(StreamValue stream) {
+  private long stream(StreamValue stream, int featureLevel) {
     if (stream.size() == 0) { // XSETID needs the key, and overwrites what this XADD leaves behind
       VariadicCommand create = new VariadicCommand("XADD", "MAXLEN", "0", "0-1");
       create.add(ImportBatch.arg("f"), ImportBatch.arg("v"));
@@ -319,10 +321,10 @@ final class LargeValueSplitter {
             return true;
           });
     }
-    return streamMetadata(stream);
+    return streamMetadata(stream, featureLevel);
   }
 
-  private long streamMetadata(StreamValue stream) {
+  private long streamMetadata(StreamValue stream, int featureLevel) {
     add(
         ImportBatch.arg("XSETID"),
         key,
@@ -335,9 +337,14 @@ final class LargeValueSplitter {
     for (StreamGroup group : stream.groups()) {
       skipped += group(stream, group);
     }
+    byte[] restore = ImportBatch.arg("RESTORE");
+    if (featureLevel >= FeatureLevel.CONSUMER_TIMES) {
+      ConsumerTimes.write(
+          stream,
+          payload -> add(restore, key, ImportBatch.arg(0), payload, ImportBatch.arg("CONSUMERS")));
+    }
     StreamProducers producers = stream.producers();
     if (producers != null) {
-      byte[] restore = ImportBatch.arg("RESTORE");
       ProducerPayloads.write(
           producers,
           payload -> add(restore, key, ImportBatch.arg(0), payload, ImportBatch.arg("IDMP")));

@@ -25,7 +25,7 @@ import java.util.Arrays;
  *
  * <p>Ordered elements are digested in order; for members and fields, whose order is irrelevant, the
  * individual digests are summed. The last-seen times of stream consumers are excluded, because
- * commands cannot set them when a stream is rebuilt. So are its producers, which expire.
+ * other servers do not replicate them exactly. So are its producers, which expire.
  */
 final class ValueFingerprint {
   private static final byte[] HLL_MAGIC = {'H', 'Y', 'L', 'L'};

@@ -115,6 +115,11 @@ final class DataTypeContractTest {
               "XADD k #-1 f $; XREADGROUP GROUP g c STREAMS k >",
               "XRANGE k - +; XPENDING k g - + 10000; XINFO GROUPS k"),
           new Form(
+              "stream with consumers that have never read",
+              "XGROUP CREATE k g 0 MKSTREAM",
+              "XADD k #-1 f $; XGROUP CREATECONSUMER k g c#",
+              "XRANGE k - +; XINFO STREAM k FULL COUNT 1"),
+          new Form(
               "stream with producers", "XADD k * f $", "XADD k IDMP p m# * f $", "XRANGE k - +"));
 
   /**

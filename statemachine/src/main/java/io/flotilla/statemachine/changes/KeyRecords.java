@@ -93,6 +93,7 @@ final class KeyRecords {
         DumpPayload.of(
             value,
             /* packsIntegers= */ true,
+            /* keepsActiveTimes= */ false,
             ListpackDialect.UNPADDED_STREAMS,
             chunkBytes -> output.requireRoom(2 * (payloadBytes[0] += chunkBytes)));
     output.charge(payload.length);

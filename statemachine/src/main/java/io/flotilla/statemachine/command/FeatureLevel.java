@@ -287,6 +287,9 @@ public final class FeatureLevel {
   /** From this level on, a script or a transaction that exceeds a limit is undone. */
   public static final int WHOLE_REQUESTS = 7;
 
+  /** From this level on, DUMP keeps the times of stream consumers, and RESTORE can set them. */
+  public static final int CONSUMER_TIMES = 7;
+
   /** From this level on, measuring a script's memory keeps the values that a call is passing. */
   public static final int SAFE_LUA_MEASUREMENT = 7;
 

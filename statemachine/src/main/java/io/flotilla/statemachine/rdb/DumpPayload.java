@@ -28,6 +28,7 @@ import org.jspecify.annotations.Nullable;
  * PayloadFormats}, by default the newest.
  */
 public final class DumpPayload {
+  private static final int VERSION_OF_REDIS_7_2 = 11;
   private static final int VERSION_BYTES = 2;
   private static final int FOOTER_BYTES = VERSION_BYTES + Long.BYTES;
 
@@ -35,22 +36,33 @@ public final class DumpPayload {
 
   /** Serializes a value for a shard at any feature level. */
   public static byte[] of(Value value) {
-    return of(value, /* packsIntegers= */ false, ListpackDialect.PADDED, bytes -> {});
+    return of(
+        value,
+        /* packsIntegers= */ false,
+        /* keepsActiveTimes= */ true,
+        ListpackDialect.PADDED,
+        bytes -> {});
   }
 
   /**
    * Serializes a value in chunks that are joined at the end.
    *
+   * @param keepsActiveTimes whether a stream may need Redis 7.2 for its {@link ConsumerTimes}
    * @param beforeChunk receives the length of each chunk before it is stored, and may throw
    */
   public static byte[] of(
-      Value value, boolean packsIntegers, ListpackDialect dialect, LongConsumer beforeChunk) {
+      Value value,
+      boolean packsIntegers,
+      boolean keepsActiveTimes,
+      ListpackDialect dialect,
+      LongConsumer beforeChunk) {
     Chunks chunks = new Chunks(beforeChunk);
     RdbWriter writer = new RdbWriter(new ByteSink(256), chunks);
     writer.packsIntegers = packsIntegers;
     writer.dialect = dialect;
-    writer.write(value);
-    writer.littleEndian(dialect.version(value).number, VERSION_BYTES);
+    writer.keepsActiveTimes = keepsActiveTimes;
+    int leastVersion = writer.write(value) == RdbType.STREAM_3 ? VERSION_OF_REDIS_7_2 : 0;
+    writer.littleEndian(Math.max(leastVersion, dialect.version(value).number), VERSION_BYTES);
     writer.flush();
     int length = Math.toIntExact(chunks.length);
     ByteBuffer payload =

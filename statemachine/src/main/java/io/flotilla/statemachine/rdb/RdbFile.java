@@ -8,12 +8,14 @@ import io.flotilla.statemachine.bytes.Printable;
 import io.flotilla.statemachine.bytes.SipHash;
 import io.flotilla.statemachine.datatypes.EncodingLimits;
 import io.flotilla.statemachine.datatypes.ModuleType;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.UnsupportedValueException;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.function.LongConsumer;
@@ -105,6 +107,11 @@ public final class RdbFile {
   private final SipHash hash;
   private Position position;
   private int valueType;
+
+  /** The payloads of {@link ConsumerTimes} for the next key, and their total length. */
+  private final List<byte[]> consumerTimes = new ArrayList<>();
+
+  private long consumerTimeBytes;
   private List<ModuleType> modules = List.of();
 
   /**
@@ -203,13 +210,13 @@ public final class RdbFile {
     long database = position.database();
     long expiresAtMillis = Expirable.NEVER;
     while (true) {
-      if (expiresAtMillis == Expirable.NEVER) {
+      if (expiresAtMillis == Expirable.NEVER && consumerTimes.isEmpty()) {
         updatePosition(version, database);
       }
       int opcode = source.u8();
       switch (opcode) {
         case DATABASE -> database = source.length();
-        case AUX -> listener.aux(Ascii.text(source.string()), source.string());
+        case AUX -> aux(Ascii.text(source.string()), source.string(), listener);
         case SIZES -> listener.sizes(source.length(), source.length());
         case SLOT_INFO -> {
           source.length();
@@ -255,7 +262,30 @@ public final class RdbFile {
           }
           key(opcode, version, database, expiresAtMillis, listener);
           expiresAtMillis = Expirable.NEVER;
+          consumerTimes.clear();
+          consumerTimeBytes = 0;
         }
+      }
+    }
+  }
+
+  private void aux(String name, byte[] value, Listener listener) {
+    if (!name.equals(ConsumerTimes.AUX_NAME)) {
+      listener.aux(name, value);
+      return;
+    }
+    consumerTimeBytes += value.length;
+    if (consumerTimeBytes > source.maxStringBytes || !DumpPayload.hasValidFooter(value)) {
+      throw new CorruptException("invalid aux field " + name);
+    }
+    consumerTimes.add(value);
+  }
+
+  private void setConsumerTimes(StreamValue stream) {
+    for (byte[] payload : consumerTimes) {
+      if (DumpPayload.isStream(payload)) {
+        Value times = DumpPayload.restore(payload, hash, EncodingLimits.DEFAULT).value();
+        ConsumerTimes.copy((StreamValue) times, stream);
       }
     }
   }
@@ -379,6 +409,9 @@ public final class RdbFile {
     }
     if (!endValue(key, version, database, listener)) {
       return;
+    }
+    if (value instanceof StreamValue stream) {
+      setConsumerTimes(stream);
     }
     if (value.isEmpty()) {
       listener.empty(database, key);

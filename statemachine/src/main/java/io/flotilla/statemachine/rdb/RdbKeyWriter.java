@@ -1,6 +1,8 @@
 package io.flotilla.statemachine.rdb;
 
+import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSink;
+import io.flotilla.statemachine.datatypes.StreamValue;
 import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 
@@ -43,8 +45,21 @@ public final class RdbKeyWriter {
 
   /** Writes a key. The expiration time is in Unix milliseconds, or {@link Expirable#NEVER}. */
   public void key(byte[] key, Value value, long expiresAtMillis) {
+    if (value instanceof StreamValue stream
+        && !stream.hasRedis8State()
+        && ConsumerTimes.needRedis72(stream)) {
+      ConsumerTimes.write(stream, this::consumerTimes);
+    }
     expiry(expiresAtMillis);
     writer.key(key, value);
+  }
+
+  /** Other servers skip an unknown aux field, so Redis 7.0 can still read the file. */
+  private void consumerTimes(byte[] payload) {
+    sink.u8(RdbFile.AUX);
+    writer.string(Ascii.bytes(ConsumerTimes.AUX_NAME));
+    writer.string(payload);
+    writer.spill();
   }
 
   /** Writes a string key up to its content, which the caller must write to the output next. */

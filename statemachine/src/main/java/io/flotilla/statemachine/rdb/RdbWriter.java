@@ -26,8 +26,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>The output targets Redis 7.0, so that both 7.0 and 7.2 can read it. A small set is written as
  * a plain set, because the packed type was added in 7.2, and Redis packs it again on load. A stream
- * consumer's active time is omitted. Only a hash with field TTLs requires Redis 7.4, and only a
- * stream with producers or released entries requires Redis 8.8.
+ * consumer's active time is omitted unless {@link #keepsActiveTimes} is set. Only a hash with field
+ * TTLs requires Redis 7.4, and only a stream with producers or released entries requires Redis 8.8.
  *
  * <p>With an {@link RdbSink}, the buffer is flushed between elements, so a value of any size needs
  * little extra memory.
@@ -53,6 +53,9 @@ final class RdbWriter {
   boolean packsIntegers;
 
   ListpackDialect dialect = ListpackDialect.PADDED;
+
+  /** Whether a stream gets the format of Redis 7.2 if its {@link ConsumerTimes} need that. */
+  boolean keepsActiveTimes;
 
   /** See {@link StreamNodeWriter}. */
   boolean keepsStreamBlocks;
@@ -89,11 +92,12 @@ final class RdbWriter {
     }
   }
 
-  /** Writes a value's type and the value. */
-  void write(Value value) {
+  /** Writes a value's type and the value, and returns that type. */
+  int write(Value value) {
     int type = typeInDialect(value);
     sink.u8(type);
     content(value, type);
+    return type;
   }
 
   /** Writes a key in file format: the value type, the key name and the value. */
@@ -122,6 +126,11 @@ final class RdbWriter {
     int type = type(value);
     if (forValkey && type == RdbType.HASH_TTLS) {
       return RdbType.VALKEY_HASH_TTLS;
+    }
+    if (keepsActiveTimes
+        && type == RdbType.STREAM_2
+        && ConsumerTimes.needRedis72((StreamValue) value)) {
+      return RdbType.STREAM_3;
     }
     if (dialect != ListpackDialect.PADDED
         && (type == RdbType.HASH_LISTPACK || type == RdbType.SORTED_SET_LISTPACK)
@@ -172,7 +181,7 @@ final class RdbWriter {
           pack.drainTo(this);
         }
       }
-      case StreamValue stream -> stream(stream);
+      case StreamValue stream -> stream(stream, type);
       case ModuleValue module -> ModuleFieldWriter.write(module, this);
       case HashValue hash when type == RdbType.VALKEY_HASH_TTLS -> {
         length(hash.size());
@@ -347,7 +356,7 @@ final class RdbWriter {
   // ---------------------------------------------------------------- streams
 
   /** Writes the format that {@link RdbStream} reads. */
-  private void stream(StreamValue stream) {
+  private void stream(StreamValue stream, int type) {
     if (keepsStreamBlocks) {
       length(stream.blockCount());
       long unused = nodes(stream);
@@ -360,9 +369,8 @@ final class RdbWriter {
     id(stream.maxDeletedId());
     length(stream.entriesAdded());
     length(stream.groups().size());
-    boolean isRedis8 = stream.hasRedis8State();
-    stream.groups().forEach(group -> group(group, isRedis8));
-    if (isRedis8) {
+    stream.groups().forEach(group -> group(group, type));
+    if (type == RdbType.STREAM_5) {
       StreamProducers producers = stream.producers();
       int limit = StreamProducers.DEFAULT_LIMIT;
       producers(producers == null ? new StreamProducers(limit, limit) : producers);
@@ -408,7 +416,7 @@ final class RdbWriter {
     sink.u64(id.ms()).u64(id.seq());
   }
 
-  private void group(StreamGroup group, boolean isRedis8) {
+  private void group(StreamGroup group, int type) {
     string(group.name());
     id(group.lastId());
     length(group.entriesRead());
@@ -425,7 +433,7 @@ final class RdbWriter {
     for (StreamConsumer consumer : group.consumers()) {
       string(consumer.name());
       littleEndian(consumer.seenMillis(), Long.BYTES);
-      if (isRedis8) {
+      if (type != RdbType.STREAM_2) {
         littleEndian(consumer.activeMillis(), Long.BYTES);
       }
       length(consumer.pendingCount());
@@ -436,7 +444,7 @@ final class RdbWriter {
         id = next == null ? null : consumer.pendingFrom(next);
       }
     }
-    if (isRedis8) {
+    if (type == RdbType.STREAM_5) {
       length(group.releasedCount());
       for (PendingEntry entry : group.released()) {
         rawId(entry.id());

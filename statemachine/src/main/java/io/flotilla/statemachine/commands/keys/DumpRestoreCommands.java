@@ -28,6 +28,7 @@ import io.flotilla.statemachine.datatypes.Value;
 import io.flotilla.statemachine.expiry.Expirable;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.modules.ModuleTypes;
+import io.flotilla.statemachine.rdb.ConsumerTimes;
 import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.PayloadFormats;
@@ -115,6 +116,24 @@ final class DumpRestoreCommands {
   }
 
   /**
+   * {@code RESTORE key 0 payload CONSUMERS}, which Redis does not have: gives a stream's consumers
+   * the times that they have in a stream payload.
+   */
+  private static Reply setConsumerTimes(WriteContext context, Arguments arguments) {
+    byte[] key = arguments.at(1);
+    StreamValue stream = context.modify(key, DataType.STREAM);
+    if (stream == null
+        || arguments.integer(2) != 0
+        || !(value(context, key, arguments.at(3)) instanceof StreamValue source)) {
+      throw new CommandException(
+          "ERR CONSUMERS needs an existing stream, a ttl of 0 and the payload of a stream");
+    }
+    ConsumerTimes.copy(source, stream);
+    context.changedSilently(key, stream);
+    return Reply.OK;
+  }
+
+  /**
    * {@code RESTORE key 0 "" STAGED}, which Redis does not have: replaces a string that holds a DUMP
    * payload with the payload's value. An import sends a large module value in parts this way,
    * because no client command can build one.
@@ -153,6 +172,7 @@ final class DumpRestoreCommands {
         DumpPayload.of(
             value,
             context.featureLevel() >= FeatureLevel.REDIS_8_ENCODINGS,
+            context.featureLevel() >= FeatureLevel.CONSUMER_TIMES,
             context.featureLevel() >= FeatureLevel.NEWER_PAYLOADS
                 ? ListpackDialect.UNPADDED_STREAMS
                 : ListpackDialect.PADDED,
@@ -172,6 +192,11 @@ final class DumpRestoreCommands {
         && arguments.is(4, "IDMP")
         && context.featureLevel() >= FeatureLevel.REDIS_8) {
       return addProducers(context, arguments);
+    }
+    if (arguments.count() == 5
+        && arguments.is(4, "CONSUMERS")
+        && context.featureLevel() >= FeatureLevel.CONSUMER_TIMES) {
+      return setConsumerTimes(context, arguments);
     }
     if (arguments.count() == 5
         && arguments.is(4, "STAGED")
