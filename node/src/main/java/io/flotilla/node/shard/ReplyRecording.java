@@ -89,6 +89,8 @@ final class ReplyRecording {
       ReplyRecorder.Placement placement = ReplyRecorder.Placement.ANYWHERE;
       if (waiting.contains(request.strand())) {
         placement = ReplyRecorder.Placement.LATER_ENTRY;
+      } else if (request.lackedCount) {
+        placement = recorder.addRetry(request.unpackedItem(), mayBeFirst, request.usesKeys());
       } else if (request.mayNeedReplies) {
         placement = recorder.add(request.unpackedItem(), mayBeFirst, request.usesKeys());
         rememberScripts(request.unpackedItem(), recorder, examined);
@@ -131,8 +133,9 @@ final class ReplyRecording {
     boolean listsAllPatterns = counter.listsAll(Kind.PATTERN);
     Predicate<Request> needsCounts =
         each ->
-            each.mayNeedReplies
-                && recorder.usesUnlistedCount(each.unpackedItem(), listsAllPatterns);
+            each.lackedCount
+                || (each.mayNeedReplies
+                    && recorder.usesUnlistedCount(each.unpackedItem(), listsAllPatterns));
     for (int i = requests.size() - 1; i >= 0; i--) {
       if (needsCounts.test(requests.get(i))) {
         int taken =

@@ -162,6 +162,9 @@ public abstract class Request {
   /** Whether its batch must pass through {@link ReplyRecording}. */
   boolean mayNeedReplies;
 
+  /** Whether an entry has deferred it, because that lacked a subscriber count for its script. */
+  boolean lackedCount;
+
   /** Whether it is a read that its batch writes to the log. */
   boolean isLoggedRead;
 

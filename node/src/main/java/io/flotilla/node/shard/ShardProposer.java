@@ -593,6 +593,14 @@ final class ShardProposer {
       if (position == result.exhaustedAt() || (result.readsExhausted() && !request.isLogged())) {
         costly.add(request.strand());
       }
+      if (position == result.exhaustedAt()
+          && replies[position] instanceof Reply.Deferred
+          && request.step == null
+          && request.hasNestedCommands()) {
+        request.lackedCount = true;
+        request.mayNeedReplies = true;
+        shard.events.subscriberCounter.distrustSources();
+      }
       if (!request.needsLog() && behind.contains(request.strand())) {
         replies[position] = Reply.DEFERRED; // It ran before an earlier request of its connection.
       }

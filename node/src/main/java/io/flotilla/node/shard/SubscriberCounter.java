@@ -18,6 +18,7 @@ import java.util.Map;
 import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /**
  * Counts the subscribers for the scripts of a batch (see {@link SubscriberCounts}).
@@ -26,7 +27,8 @@ import java.util.concurrent.ConcurrentHashMap;
  * if they are few or a script lists channels, and otherwise those that the scripts receive as keys
  * or arguments, which is how libraries pass channels, or that start with a literal in the source.
  * It lists nothing if no script names a Pub/Sub command in its source or in an argument. {@link
- * ReplyRecording} adds the counts that a partial listing lacks.
+ * ReplyRecording} adds the counts that a partial listing lacks. A script that still lacks one is
+ * deferred, and its next entry lists all names that fit.
  *
  * <p>Thread-safe.
  */
@@ -34,7 +36,7 @@ final class SubscriberCounter {
   /** Limit for listing all names of one kind, since every entry with such a script repeats them. */
   private static final int MAX_FULL_LISTING_BYTES = 4096;
 
-  /** Limit for all names in an entry, for each port. */
+  /** Limit for all names in an entry without a retry, for each port. */
   private static final int MAX_BYTES = 256 << 10;
 
   /** Limit on the arguments that are looked up per batch and kind: about a millisecond. */
@@ -42,6 +44,9 @@ final class SubscriberCounter {
 
   /** A batch with more source than this is assumed to use Pub/Sub instead of being searched. */
   private static final int MAX_SEARCHED_BYTES = 1 << 20;
+
+  /** After a script has lacked a count, this many batches assume that any script may count. */
+  private static final int DISTRUSTED_BATCHES = 10_000;
 
   /** The index of the first key or argument in EVAL, FCALL and their variants. */
   private static final int FIRST_ARGUMENT = 3;
@@ -58,6 +63,8 @@ final class SubscriberCounter {
 
   /** The scripts that have run, by SHA1. */
   private final Map<String, PubSubUse> uses = new ConcurrentHashMap<>();
+
+  private final AtomicInteger distrustedBatches = new AtomicInteger();
 
   SubscriberCounter(PubSubListener node) {
     this.node = node;
@@ -104,9 +111,16 @@ final class SubscriberCounter {
     return namesPubSub(examine(scriptsOf(List.of(item))));
   }
 
-  private static boolean namesPubSub(List<Script> scripts) {
+  /** Records that a script has lacked a count, perhaps because it computes its command's name. */
+  void distrustSources() {
+    distrustedBatches.set(DISTRUSTED_BATCHES);
+  }
+
+  private boolean namesPubSub(List<Script> scripts) {
+    boolean mayHide = distrustedBatches.get() > 0;
     return scripts.stream()
-        .anyMatch(each -> each.use().counts() || hasArgument(each, CallForecast.PUB_SUB));
+        .anyMatch(
+            each -> mayHide || each.use().counts() || hasArgument(each, CallForecast.PUB_SUB));
   }
 
   /** Examines a script's source, which later calls by EVALSHA do not contain. */
@@ -124,11 +138,15 @@ final class SubscriberCounter {
    *
    * @param items its items, with the content of those that were sent in chunks
    * @param freeBytes how much the entry may grow
+   * @param inFull whether to list as many names as fit
    */
-  SubscriberCounts count(List<BatchItem> items, long freeBytes) {
+  SubscriberCounts count(List<BatchItem> items, long freeBytes, boolean inFull) {
+    if (!items.isEmpty() && distrustedBatches.get() > 0) {
+      distrustedBatches.decrementAndGet();
+    }
     Subscriptions all = node.ofAllNodes();
     if (all == null || items.isEmpty()) {
-      return count(node, scriptsOf(items), freeBytes);
+      return count(node, scriptsOf(items), freeBytes, inFull);
     }
     List<BatchItem> ofPlainPort = new ArrayList<>();
     List<BatchItem> ofClusterPort = new ArrayList<>();
@@ -136,24 +154,32 @@ final class SubscriberCounter {
         each -> (each instanceof BatchItem.Forwarded ? ofPlainPort : ofClusterPort).add(each));
     List<byte[][]> plainScripts = scriptsOf(ofPlainPort);
     return plainScripts.isEmpty()
-        ? count(node, scriptsOf(ofClusterPort), freeBytes)
-        : count(node, scriptsOf(ofClusterPort), freeBytes / 2)
-            .withAllNodes(count(all, plainScripts, freeBytes / 2));
+        ? count(node, scriptsOf(ofClusterPort), freeBytes, inFull)
+        : count(node, scriptsOf(ofClusterPort), freeBytes / 2, inFull)
+            .withAllNodes(count(all, plainScripts, freeBytes / 2, inFull));
   }
 
-  private SubscriberCounts count(Subscriptions source, List<byte[][]> calls, long freeBytes) {
+  private SubscriberCounts count(
+      Subscriptions source, List<byte[][]> calls, long freeBytes, boolean inFull) {
     if (calls.isEmpty() || isEmpty(source)) {
       return SubscriberCounts.NONE;
     }
-    List<Script> scripts = examine(calls);
+    List<Script> scripts =
+        inFull
+            ? calls.stream().map(argv -> new Script(argv, PubSubUse.ANY)).toList()
+            : examine(calls);
     if (!namesPubSub(scripts)) {
       return SubscriberCounts.UNKNOWN;
     }
-    long bytesPerKind = Math.min(freeBytes, MAX_BYTES) / Kind.values().length;
+    long bytesPerKind =
+        (inFull ? freeBytes : Math.min(freeBytes, MAX_BYTES)) / Kind.values().length;
     return new SubscriberCounts(
         channels(source, Kind.CHANNEL, scripts, bytesPerKind),
         channels(source, Kind.SHARD_CHANNEL, scripts, bytesPerKind),
-        all(source, Kind.PATTERN, Math.min(bytesPerKind, MAX_FULL_LISTING_BYTES)),
+        all(
+            source,
+            Kind.PATTERN,
+            inFull ? bytesPerKind : Math.min(bytesPerKind, MAX_FULL_LISTING_BYTES)),
         source.subscribedNames(Kind.PATTERN).size());
   }
 

@@ -69,6 +69,7 @@ final class WriteBatch implements Proposal {
   boolean admitted;
 
   boolean mayNeedReplies;
+  private boolean hasRetry;
   RecordedReplies recorded = RecordedReplies.NONE;
 
   /** Set by {@link BatchChain} before it is sealed. */
@@ -141,6 +142,7 @@ final class WriteBatch implements Proposal {
     }
     count++;
     mayNeedReplies |= request.mayNeedReplies;
+    hasRetry |= request.lackedCount;
     hasReads |= request.kind != Request.Kind.WRITE;
     isUrgent |= !request.mayBeDelayed();
     hasDelayedCommit |= request.step == TransactionStep.Kind.COMMIT && request.mayBeDelayed();
@@ -249,7 +251,7 @@ final class WriteBatch implements Proposal {
     }
     SubscriberCounts subscribers =
         budget != null && counter.hasSubscribers()
-            ? counter.count(possibleScripts(), maxEntryBytes - entryBytes)
+            ? counter.count(possibleScripts(), maxEntryBytes - entryBytes, hasRetry)
             : SubscriberCounts.NONE;
     LogEntry.Batch sealed =
         new LogEntry.Batch(

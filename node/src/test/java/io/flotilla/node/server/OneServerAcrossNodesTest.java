@@ -28,6 +28,8 @@ import org.junit.jupiter.api.TestMethodOrder;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** The plain ports of three nodes, with two shards, present the clients and keys of one server. */
 @Tag("cluster")
@@ -392,6 +394,28 @@ final class OneServerAcrossNodesTest {
     }
     subscriber.pipeline("RESET");
     assertThat(lastOf(11, subscriber)).isEqualTo("RESET");
+  }
+
+  /** The name is computed, and a dry run ends at SWAPDB, so the leader foresees no count. */
+  @ParameterizedTest
+  @ValueSource(ints = {1, 2000})
+  void scriptThatLacksACountRunsAgainAndOnlyOnce(int channels) {
+    RespClient subscriber = plain("n2");
+    RespClient client = plain("n1").expect("SELECT 5", "OK");
+    subscriber.pipeline(
+        "SUBSCRIBE"
+            + IntStream.range(0, channels).mapToObj(i -> " r:" + i).collect(Collectors.joining()));
+    lastOf(channels, subscriber);
+    String script =
+        "EVAL local\tn=redis.call('incr',KEYS[1]);redis.call('swapdb',5,5);"
+            + "return{n,redis.call('pub'..'lish','r:'..(n-n),n)} 1 runs";
+
+    client.pipeline("SET runs 0", script, "INCR runs", "MULTI", "INCR runs", script, "EXEC");
+
+    assertThat(Stream.generate(client::reply).limit(7))
+        .containsExactly("OK", "[1, 1]", "2", "OK", "QUEUED", "QUEUED", "[3, [4, 1]]");
+    subscriber.expectNext(message("r:0", 1)).expectNext(message("r:0", 4));
+    subscriber.expect("RESET", "RESET");
   }
 
   @Test

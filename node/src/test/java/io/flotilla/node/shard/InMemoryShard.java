@@ -284,7 +284,7 @@ public final class InMemoryShard implements LocalShard {
     BatchId id = new BatchId(new NodeId("a".repeat(40)), 1, index);
     SubscriberCounts counts =
         events.subscriberCounter.hasSubscribers()
-            ? events.subscriberCounter.count(List.of(item), Long.MAX_VALUE)
+            ? events.subscriberCounter.count(List.of(item), Long.MAX_VALUE, false)
             : SubscriberCounts.NONE;
     ReplyRecorder recorder =
         machine.recorder(EntryBudget.UNLIMITED, nowMillis * 1000, Long.MAX_VALUE);

@@ -52,7 +52,7 @@ final class SubscriberCounterTest {
   void countsStayWithinTheEntryLimit() {
     BatchItem exec =
         new BatchItem.Transaction(List.of(), List.<byte[][]>of(argv("FCALL f 0 news")));
-    SubscriberCounts.Listing listing = counter.count(List.of(exec), 10).channels();
+    SubscriberCounts.Listing listing = counter.count(List.of(exec), 10, false).channels();
     assertThat(listing.subscribers()).isEmpty();
     assertThat(listing.coverage()).isEqualTo(Coverage.SOME);
   }
@@ -71,7 +71,7 @@ final class SubscriberCounterTest {
   }
 
   private SubscriberCounts count(String line) {
-    return counter.count(List.of(new BatchItem.Single(argv(line))), Long.MAX_VALUE);
+    return counter.count(List.of(new BatchItem.Single(argv(line))), Long.MAX_VALUE, false);
   }
 
   private static byte[][] argv(String line) {

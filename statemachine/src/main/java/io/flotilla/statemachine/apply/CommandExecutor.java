@@ -235,6 +235,11 @@ final class CommandExecutor {
     return entryUsage.isExhausted();
   }
 
+  /** Makes the running item the last of its entry. */
+  void exhaustEntry() {
+    entryUsage.exhaust();
+  }
+
   /**
    * Whether the budget for serving blocked clients is exhausted. It is separate, so that the
    * clients an expensive command unblocks are still served before the next command.

@@ -7,9 +7,11 @@ import java.util.Arrays;
  * The result of applying one log entry.
  *
  * @param replies one per item of a batch, in order: {@link Reply.Waits} for a client that blocks,
- *     {@link Reply.Deferred} for an item that did not fit the budget or met a lock
+ *     {@link Reply.Deferred} for an item that did not fit the budget, met a lock or lacked a
+ *     subscriber count
  * @param exhaustedAt the position of the item that exhausted the budget, or −1. All later items
- *     were deferred. The skipped rest of a forwarded run counts as part of the item
+ *     were deferred. The skipped rest of a forwarded run counts as part of the item, which is
+ *     itself deferred only if it lacked a count
  * @param readsExhausted whether the batch may have deferred reads or produced a large volume of
  *     replies
  * @param newWaiters the number of clients that the batch blocked

@@ -8,6 +8,7 @@ final class EntryUsage {
   private EntryBudget budget = EntryBudget.UNLIMITED;
   private Meter.Limits limits = Meter.Limits.NONE;
   private boolean limited;
+  private boolean isEnded;
   private long grownBytes;
   private long growthBytes;
   private long replyBytes;
@@ -24,6 +25,7 @@ final class EntryUsage {
   void begin(EntryBudget entryBudget, long itemSteps) {
     budget = entryBudget;
     limited = true;
+    isEnded = false;
     limits =
         new Meter.Limits(budget.freeBytes(), budget.growthBytes(), budget.replyBytes(), itemSteps);
     grownBytes = 0;
@@ -48,8 +50,13 @@ final class EntryUsage {
     steps += item.usedSteps();
   }
 
+  /** Ends the entry regardless of its usage. */
+  void exhaust() {
+    isEnded = true;
+  }
+
   /** Whether no further item may start. Once true, it stays so until the next entry. */
   boolean isExhausted() {
-    return limited && budget.isExhaustedBy(growthBytes, replyBytes, steps);
+    return isEnded || (limited && budget.isExhaustedBy(growthBytes, replyBytes, steps));
   }
 }

@@ -43,6 +43,9 @@ final class ReplicaLocalValues {
   private static final int KEY_ACCESS = 2;
   private static final int RANDOM_KEY = 3;
 
+  /** The ID of a recorded reply that belongs to no call. It marks a {@link #uncounted retry}. */
+  static final long RETRY_MARK = 0;
+
   private final CommandExecutor executor;
 
   /** The replies by call. A key has one for each time that it is inspected. */
@@ -51,6 +54,7 @@ final class ReplicaLocalValues {
   private long dryRunSeed;
   private int seededItems;
   private boolean isFirstItem;
+  private boolean isChunked;
   private @Nullable DryRun dryRun;
   private Workspace.@Nullable ScriptHost coordinator;
 
@@ -89,6 +93,11 @@ final class ReplicaLocalValues {
     for (RecordedReplies.Recorded each : recorded.replies()) {
       replies.computeIfAbsent(each.call(), call -> new ArrayDeque<>(1)).add(each.reply());
     }
+  }
+
+  /** Sets whether the next item has consumed its chunks, so that it cannot be deferred. */
+  void setChunked(boolean value) {
+    isChunked = value;
   }
 
   /** Returns the PRNG seed of the logged item at this position. */
@@ -212,6 +221,19 @@ final class ReplicaLocalValues {
     }
     Queue<Reply> recorded = replies.get(callId(context.hash(), plain, argv));
     return recorded == null || recorded.isEmpty() ? missing(NO_REPLY) : recorded.element();
+  }
+
+  /**
+   * Undoes and defers an item whose entry lacks a subscriber count, and ends that entry. The leader
+   * then puts it first in an entry with all counts that fit. There, the call gets this error.
+   */
+  Reply uncounted(Reply.Error error) {
+    boolean isRetry = isFirstItem && replies.containsKey(RETRY_MARK);
+    if (isRetry || isChunked || !executor.undoable().stopsWhole()) {
+      return missing(error);
+    }
+    executor.exhaustEntry();
+    throw new UndoableItems.Undo(Reply.DEFERRED);
   }
 
   /** Returns this error, for a call that fails because the entry lacks its reply. */

@@ -37,6 +37,9 @@ public final class ReplyRecorder {
   /** Upper bound on the encoded size apart from the replies. */
   private static final int HEADER_BYTES = 16;
 
+  /** Upper bound on the size of the mark of a retry, which is added even to a full entry. */
+  private static final int RETRY_MARK_BYTES = 16;
+
   /** The work of a node's reply or of preparing a dry run. */
   private static final int SETUP_STEPS = 20_000;
 
@@ -102,11 +105,20 @@ public final class ReplyRecorder {
    * @param usesKeys whether it counts as an access to its keys
    */
   public Placement add(BatchItem item, boolean mayBeFirst, boolean usesKeys) {
+    return add(item, mayBeFirst, usesKeys, /* isRetry= */ false);
+  }
+
+  /** Like {@link #add}, for an item that was deferred because it lacked a subscriber count. */
+  public Placement addRetry(BatchItem item, boolean mayBeFirst, boolean usesKeys) {
+    return add(item, mayBeFirst, usesKeys, /* isRetry= */ true);
+  }
+
+  private Placement add(BatchItem item, boolean mayBeFirst, boolean usesKeys, boolean isRetry) {
     if (steps > budget.steps() || (!replies.isEmpty() && bytes > maxBytes / 2)) {
       return Placement.LATER_ENTRY;
     }
     Scope scope = scopeOf(item);
-    boolean certain = false;
+    boolean certain = isRetry;
     boolean possible = false;
     for (byte[][] argv : commandsOf(item)) {
       Command command = find(argv);
@@ -128,6 +140,10 @@ public final class ReplyRecorder {
     }
     if (!certain && !possible) {
       return Placement.ANYWHERE;
+    }
+    if (isRetry) {
+      replies.add(new Recorded(ReplicaLocalValues.RETRY_MARK, Reply.ZERO));
+      bytes += RETRY_MARK_BYTES;
     }
     DryRun run = new DryRun(this, canBeFirst ? DryRun.Purpose.RECORD : DryRun.Purpose.DETECT);
     run.run(item, scope, usesKeys);

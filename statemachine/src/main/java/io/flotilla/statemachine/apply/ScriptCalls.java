@@ -94,6 +94,15 @@ final class ScriptCalls implements Host {
 
   @Override
   public Reply call(byte[][] argv) {
+    return call(argv, /* usesReply= */ true);
+  }
+
+  @Override
+  public Reply callForEffect(byte[][] argv) {
+    return call(argv, /* usesReply= */ false);
+  }
+
+  private Reply call(byte[][] argv, boolean usesReply) {
     budget.chargeSteps(scriptBudget.callSteps());
     Command command = executor.find(argv);
     Denial denial =
@@ -115,7 +124,7 @@ final class ScriptCalls implements Host {
         || command.body() instanceof Body.Container) {
       Reply nodeReply =
           ScriptPubSub.isPublish(argv)
-              ? pubSub.publish(argv, mayWrite)
+              ? pubSub.publish(argv, mayWrite, usesReply)
               : NodeCommandReplies.reply(executor, context, argv);
       if (nodeReply == null
           && context.featureLevel() >= FeatureLevel.REDIS_8

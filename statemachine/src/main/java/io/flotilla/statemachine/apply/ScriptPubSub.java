@@ -24,15 +24,20 @@ import org.jspecify.annotations.Nullable;
  * SubscriberCounts} or recorded replies. A script outside the log or in a dry run reads the current
  * subscriptions.
  *
- * <p>If the entry does not have a count, PUBLISH omits those subscribers from its reply: the
- * message is still delivered, and a client that awaits one acknowledgment per receiver does not
- * wait in vain. PUBSUB fails instead, because the count is its only purpose.
+ * <p>If the entry lacks a count that the script uses, the script is undone and {@linkplain
+ * ReplicaLocalValues#uncounted deferred}. Below feature level 7, PUBSUB fails instead, and PUBLISH
+ * omits those subscribers from its reply.
  */
 final class ScriptPubSub {
   private static final Reply.Error NOT_COUNTED =
       new Reply.Error(
           "ERR The subscribers were not counted for this script. Write 'PUBSUB' literally in its"
               + " source and pass the channel in KEYS or ARGV, or call PUBSUB outside the script");
+
+  private static final Reply.Error RECEIVERS_NOT_COUNTED =
+      new Reply.Error(
+          "ERR The subscribers are too many to be counted for this script. Pass the channel in KEYS"
+              + " or ARGV, or discard the result of PUBLISH");
 
   private static final Reply.Error NOT_LISTED =
       new Reply.Error(
@@ -56,7 +61,7 @@ final class ScriptPubSub {
   }
 
   /** Below feature level 3 entries have no counts, so the reply is 0 and costs no further steps. */
-  Reply publish(byte[][] argv, boolean mayWrite) {
+  Reply publish(byte[][] argv, boolean mayWrite, boolean usesCount) {
     if (!mayWrite) {
       return new Reply.Error("ERR Write commands are not allowed from read-only scripts.");
     }
@@ -72,11 +77,23 @@ final class ScriptPubSub {
     Kind kind = inShard ? Kind.SHARD_CHANNEL : Kind.CHANNEL;
     Reply receivers = executor.localValues().count(call.context(), kind, channel, !inShard);
     if (receivers == null) {
+      if (usesCount
+          && call.context().featureLevel() >= FeatureLevel.WHOLE_REQUESTS
+          && !listsReceivers(kind, channel)) {
+        return executor.localValues().uncounted(RECEIVERS_NOT_COUNTED);
+      }
       long listed = logged().of(kind).subscribers().getOrDefault(Ascii.text(channel), 0);
       receivers = Reply.integer(inShard ? listed : listed + patternSubscribers(channel));
     }
     executor.observer().published(channel, argv[2], inShard);
     return receivers;
+  }
+
+  private boolean listsReceivers(Kind kind, byte[] channel) {
+    Listing listing = logged().of(kind);
+    return (listing.subscribers().containsKey(Ascii.text(channel)) || covers(listing, channel))
+        && (kind == Kind.SHARD_CHANNEL
+            || logged().patterns().coverage() == SubscriberCounts.Coverage.ALL);
   }
 
   private long patternSubscribers(byte[] channel) {
@@ -109,7 +126,7 @@ final class ScriptPubSub {
           node == null
               ? logged().patternCount()
               : node.subscribedNames(isPlain(), Kind.PATTERN).size();
-      return patterns < 0 ? executor.localValues().missing(NOT_COUNTED) : Reply.integer(patterns);
+      return patterns < 0 ? executor.localValues().uncounted(NOT_COUNTED) : Reply.integer(patterns);
     }
     if (call.context().featureLevel() < FeatureLevel.SHARED_SUBSCRIPTIONS) {
       return null;
@@ -146,7 +163,7 @@ final class ScriptPubSub {
     Listing listing = logged().of(kind);
     return listing.coverage() == SubscriberCounts.Coverage.ALL
         ? matching(listing.subscribers().keySet(), argv)
-        : executor.localValues().missing(NOT_LISTED);
+        : executor.localValues().uncounted(NOT_LISTED);
   }
 
   private Reply matching(Collection<String> names, byte[][] argv) {
@@ -177,7 +194,7 @@ final class ScriptPubSub {
     for (int i = 2; i < argv.length; i++) {
       Reply subscribers = subscribers(kind, argv[i]);
       if (subscribers == null) {
-        return executor.localValues().missing(NOT_COUNTED);
+        return executor.localValues().uncounted(NOT_COUNTED);
       }
       counts.add(Reply.bulk(argv[i]));
       counts.add(subscribers);

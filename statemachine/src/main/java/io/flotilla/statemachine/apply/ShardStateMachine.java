@@ -381,6 +381,7 @@ public final class ShardStateMachine {
       if (items.get(i) instanceof BatchItem.Chunked chunked) {
         state.chunkedCommands.remove(chunked.chunkedId());
       }
+      executor.localValues().setChunked(items.get(i) instanceof BatchItem.Chunked);
       executor.observer().itemStarted(i);
       databases.accessStats().counting(executor.observer().usesKeys(i));
       if (item instanceof BatchItem.Forwarded forwarded) {
@@ -467,6 +468,9 @@ public final class ShardStateMachine {
             item.maxReplyBytes(),
             command,
             position);
+    if (reply instanceof Reply.Deferred) {
+      return reply;
+    }
     return deduplicator.record(
         item,
         reply,

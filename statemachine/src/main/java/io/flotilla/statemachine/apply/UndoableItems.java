@@ -125,6 +125,10 @@ final class UndoableItems {
     }
   }
 
+  boolean stopsWhole() {
+    return stopsWhole;
+  }
+
   /** Stops the item if one of its own commands has failed at a limit. */
   void check(Reply reply, boolean inTransaction) {
     if (stopsWhole && reply instanceof Reply.Error error && executor.isLimit(error)) {

@@ -158,6 +158,11 @@ public final class Call {
 
   // ---- results
 
+  /** Whether the call is a statement, which discards its results. */
+  public boolean isStatement() {
+    return fromLua && interpreter.runsCallStatement();
+  }
+
   /** Pushes a result. */
   public void push(@Nullable Object value) {
     int slot = nextResultSlot();

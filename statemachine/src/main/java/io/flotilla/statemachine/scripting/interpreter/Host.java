@@ -10,6 +10,11 @@ public interface Host {
   /** Runs a Redis command, with the same checks as for a client's command. */
   Reply call(byte[][] arguments);
 
+  /** Like {@link #call}, for a script that uses the reply only if it is an error. */
+  default Reply callForEffect(byte[][] arguments) {
+    return call(arguments);
+  }
+
   /**
    * Returns whether the caller's ACL permissions allow a command, as a boolean; an error if it is
    * not a command.

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.scripting.interpreter;
 
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
+import io.flotilla.statemachine.scripting.compiler.Op;
 import io.flotilla.statemachine.scripting.compiler.OperandName;
 import io.flotilla.statemachine.scripting.values.Budget;
 import io.flotilla.statemachine.scripting.values.CNumberFormat;
@@ -507,6 +508,16 @@ public final class Interpreter {
     String functionName = name == null ? "?" : name.name().toString();
     return call.error(
         "bad argument #" + reportedIndex + " to '" + functionName + "' (" + message + ")");
+  }
+
+  /** Whether the current instruction is a call that expects no results. */
+  boolean runsCallStatement() {
+    if (running.depth == 0) {
+      return false;
+    }
+    Frame frame = running.frames[running.depth - 1];
+    long instruction = frame.code().code[Math.max(0, frame.pc - 1)];
+    return Op.opcode(instruction) == Op.CALL && Op.c(instruction) == 0;
   }
 
   private @Nullable OperandName calleeName() {

@@ -101,7 +101,8 @@ public final class RedisLibrary {
   // ---------------------------------------------------------------- commands
 
   private static void run(Call call, boolean raises) {
-    Reply reply = callHost(call, call.host()::call);
+    Reply reply =
+        callHost(call, call.isStatement() ? call.host()::callForEffect : call.host()::call);
     int protocol = call.state(Protocol.class, Protocol::new).version;
     if (reply instanceof Reply.ByProtocol forms) { // one form may be an error
       reply = protocol == 3 ? forms.resp3() : forms.resp2();
