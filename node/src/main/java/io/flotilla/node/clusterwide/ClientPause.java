@@ -132,8 +132,13 @@ public final class ClientPause {
   public void end(Session session, ReplyCallback callback) {
     SessionContext context = session.context();
     context.clients().unpause();
-    List<String> ended = session.isPlain() ? List.of(END) : endedAtClusterPort(context);
-    ended.forEach(name -> shared.put(context, name, session.isPlain() ? "" : "0 false"));
+    if (session.isPlain()) {
+      shared.put(context, END, "");
+      shared.spread(session, callback);
+      return;
+    }
+    List<String> ended = endedAtClusterPort(context);
+    ended.forEach(name -> shared.put(context, name, "0 false"));
     if (ended.isEmpty()) {
       callback.complete(Reply.OK);
     } else {
