@@ -1,15 +1,17 @@
 package io.flotilla.node.acl;
 
-import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataCommand;
+import io.flotilla.node.clusterwide.MetadataTrial;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
+import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.ErrorReplies;
 import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionContext;
+import io.flotilla.node.session.TransactionLimits;
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Selector;
 import io.flotilla.statemachine.bytes.Ascii;
@@ -137,18 +139,38 @@ final class AclCommands {
           denials.reset();
           return List.of();
         });
-    bindings
-        .inOrder("acl|log", (NodeCommand.Async) this::log)
-        .run("acl|setuser", new ClusterWideCommand(CommandRunner.Target.NODE, this::set))
-        .run(
-            "acl|deluser",
-            new ClusterWideCommand(
-                CommandRunner.Target.NODE, argv -> Reply.integer(cluster.delete(args(argv, 2)))));
+    bindings.inOrder("acl|log", (NodeCommand.Async) this::log);
+    MetadataCommand.bind(
+        bindings,
+        "acl|setuser",
+        cluster.cluster(),
+        (session, request, database) -> target -> set(cluster.of(target), request.arguments()));
+    MetadataCommand.bindDeletion(
+        bindings,
+        "acl|deluser",
+        cluster.cluster(),
+        (session, request, database) ->
+            target -> Reply.integer(cluster.of(target).delete(args(request.arguments(), 2))));
+    bindings.beforeExec("config|set", this::checkRequirepass);
   }
 
-  private Reply set(byte[][] argv) {
-    cluster.set(Ascii.text(argv[2]), args(argv, 3));
+  private static Reply set(ClusterUsers target, byte[][] argv) {
+    target.set(Ascii.text(argv[2]), args(argv, 3));
     return Reply.OK;
+  }
+
+  private void checkRequirepass(Session session, ClientRequest queued, TransactionLimits limits) {
+    byte[][] argv = queued.arguments();
+    for (int i = 2; i + 1 < argv.length; i += 2) {
+      if (Ascii.equalsIgnoreCase(argv[i], "REQUIREPASS")) {
+        byte[] password = argv[i + 1];
+        MetadataTrial.of(session, limits, cluster.cluster())
+            .add(target -> {
+              cluster.of(target).setRequirepass(Ascii.text(password));
+              return Reply.OK;
+            });
+      }
+    }
   }
 
   private static List<String> args(byte[][] argv, int from) {

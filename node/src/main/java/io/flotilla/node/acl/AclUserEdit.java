@@ -51,7 +51,7 @@ final class AclUserEdit {
     for (String rule : joinSelectors(args)) {
       bytes += rule.startsWith(">") || rule.startsWith("<") ? HASH_RULE_BYTES : rule.length();
       if (bytes > MAX_RULE_BYTES) {
-        throw new CommandException(
+        throw CommandException.ofLimit(
             "ERR a user's rules may have at most " + MetadataLimits.MAX_VALUE_BYTES + " bytes");
       }
       try {

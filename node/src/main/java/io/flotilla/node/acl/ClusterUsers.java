@@ -62,11 +62,25 @@ public final class ClusterUsers {
       Predicate<String> isCommand,
       Supplier<String> nodePassword,
       Duration timeout) {
+    this(cluster, new AbsentNames(isCommand), nodePassword, timeout);
+  }
+
+  private ClusterUsers(
+      ClusterAccess cluster, AbsentNames absent, Supplier<String> nodePassword, Duration timeout) {
     this.cluster = cluster;
     this.editor = new MetadataEditor(cluster);
-    this.absent = new AbsentNames(isCommand);
+    this.absent = absent;
     this.nodePassword = nodePassword;
     this.timeout = timeout;
+  }
+
+  ClusterAccess cluster() {
+    return cluster;
+  }
+
+  /** The users of that cluster, which is this one or the copy of a trial. */
+  ClusterUsers of(ClusterAccess target) {
+    return target.equals(cluster) ? this : new ClusterUsers(target, absent, nodePassword, timeout);
   }
 
   void set(String name, List<String> rules) {
@@ -230,7 +244,7 @@ public final class ClusterUsers {
 
   private static void checkCount(int users) {
     if (users > MetadataLimits.MAX_OBJECTS) {
-      throw new CommandException(
+      throw CommandException.ofLimit(
           "ERR a cluster can have at most " + MetadataLimits.MAX_OBJECTS + " users");
     }
   }

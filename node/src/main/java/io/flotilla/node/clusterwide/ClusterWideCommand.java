@@ -48,9 +48,13 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
 
   /** Starts the work for these arguments. The callback is called on the session's loop. */
   public void start(Session session, byte[][] argv, ReplyCallback callback) {
+    start(session, () -> work.apply(argv), argv, callback);
+  }
+
+  static void start(Session session, Supplier<Reply> work, byte[][] argv, ReplyCallback callback) {
     session
         .feature(TaskQueue.class, TaskQueue::new)
-        .add(new Task(() -> computeReply(argv), argv, callback));
+        .add(new Task(() -> computeReply(work, argv), argv, callback));
   }
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
@@ -109,9 +113,9 @@ public record ClusterWideCommand(Target target, Function<byte[][], Reply> work)
     }
   }
 
-  private Reply computeReply(byte[][] argv) {
+  private static Reply computeReply(Supplier<Reply> work, byte[][] argv) {
     try {
-      return work.apply(argv);
+      return work.get();
     } catch (CommandException rejected) {
       return rejected.reply();
     } catch (RejectedExecutionException e) {

@@ -62,7 +62,7 @@ public final class MetadataEditor {
       MetadataEntry entry, RetryBudget budget, Function<MetadataState, AttemptOutcome> inspect) {
     ApplyResult result = propose(entry, budget, inspect);
     if (result instanceof ApplyResult.Invalid invalid) {
-      throw new CommandException("ERR " + invalid.reason());
+      throw CommandException.ofLimit("ERR " + invalid.reason());
     }
     if (result instanceof ApplyResult.Conflict) {
       return null;

@@ -6,8 +6,11 @@ import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.command.CommandException;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.LongSupplier;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The heap that the metadata takes on this node, in all of its forms. A replica cannot refuse a
@@ -29,6 +32,56 @@ public final class MetadataMemory {
   private final List<LongSupplier> holders = new CopyOnWriteArrayList<>();
   private final ReentrantLock updateLock = new ReentrantLock();
   private volatile boolean outdated = true;
+
+  /** The total of the open claims. */
+  private final AtomicLong claimedBytes = new AtomicLong();
+
+  /** The claim on whose behalf a thread changes the metadata. */
+  private static final ThreadLocal<@Nullable Claim> CURRENT_CLAIM = new ThreadLocal<>();
+
+  /** The memory that is set aside for a transaction's changes, from their trial until its end. */
+  final class Claim {
+    private boolean isGranted;
+    private boolean isClosed;
+
+    /** The growth after the changes so far, and its highest value, which is what is claimed. */
+    private long growthBytes;
+
+    private long bytes;
+
+    /** Runs changes on this thread. They add to the claim, or use it once it is granted. */
+    <T> T call(Supplier<T> changes) {
+      CURRENT_CLAIM.set(this);
+      try {
+        return changes.get();
+      } finally {
+        CURRENT_CLAIM.remove();
+      }
+    }
+
+    private void require(long moreBytes) {
+      if (isGranted) {
+        return;
+      }
+      long missingBytes = Math.max(0, growthBytes + moreBytes - bytes);
+      requireFree(missingBytes);
+      growthBytes += moreBytes;
+      synchronized (this) {
+        bytes += missingBytes;
+        claimedBytes.addAndGet(isClosed ? 0 : missingBytes);
+      }
+    }
+
+    /** Ends the trial. */
+    void grant() {
+      isGranted = true;
+    }
+
+    synchronized void close() {
+      claimedBytes.addAndGet(isClosed ? 0 : -bytes);
+      isClosed = true;
+    }
+  }
 
   /** Starts without holders. */
   public MetadataMemory(MemoryPool pool) {
@@ -67,15 +120,27 @@ public final class MetadataMemory {
    * always allowed. May block.
    */
   public void require(long growthBytes) {
+    Claim claim = CURRENT_CLAIM.get();
+    if (claim == null) {
+      requireFree(growthBytes);
+    } else {
+      claim.require(growthBytes);
+    }
+  }
+
+  private void requireFree(long growthBytes) {
     if (growthBytes <= 0) {
       return;
     }
     update();
     long belowMaximum = pool.smallestHeapBytes() / SMALLEST_HEAP_FRACTION - reservation.bytes();
     long freeBytes =
-        Math.max(0, Math.min(belowMaximum, pool.remainingReplicatedBytes(MemoryUse.METADATA)));
+        Math.max(
+            0,
+            Math.min(belowMaximum, pool.remainingReplicatedBytes(MemoryUse.METADATA))
+                - claimedBytes.get());
     if (growthBytes > freeBytes) {
-      throw new CommandException(
+      throw CommandException.ofLimit(
           "OOM this change needs "
               + growthBytes
               + " bytes of heap on every node, but users, functions and search indexes have "

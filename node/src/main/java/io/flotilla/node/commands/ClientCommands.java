@@ -15,6 +15,7 @@ import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.CommandTrait;
 import io.flotilla.statemachine.command.FeatureLevel;
@@ -135,6 +136,15 @@ final class ClientCommands {
         .inOrder("client|reply", CommandUtils.prompt(ClientCommands::reply))
         .inOrder("client|setinfo", CommandUtils.prompt(ClientCommands::setInfo))
         .inOrder("client|setname", CommandUtils.prompt(ClientCommands::setName))
+        .beforeExec(
+            "client|setname",
+            (session, queued, limits) ->
+                ClientNames.reserveAhead(session, "name", queued.arguments()[2]))
+        .beforeExec(
+            "client|setinfo",
+            (session, queued, limits) ->
+                ClientNames.reserveAhead(
+                    session, infoAttribute(queued.arguments()), queued.arguments()[3]))
         .inOrder(
             "client|unpause",
             (NodeCommand.Async) (session, argv, callback) -> pause.end(session, callback));
@@ -169,11 +179,21 @@ final class ClientCommands {
     return Reply.OK;
   }
 
-  private static Reply setInfo(Session session, byte[][] argv) {
+  private static String infoAttribute(byte[][] argv) {
     String option = Ascii.text(argv[2]);
     String attribute = option.toLowerCase(java.util.Locale.ROOT);
     if (!attribute.equals("lib-name") && !attribute.equals("lib-ver")) {
-      return Reply.error("ERR Unrecognized option '" + option + "'");
+      throw new CommandException("ERR Unrecognized option '" + option + "'");
+    }
+    return attribute;
+  }
+
+  private static Reply setInfo(Session session, byte[][] argv) {
+    String attribute;
+    try {
+      attribute = infoAttribute(argv);
+    } catch (CommandException e) {
+      return e.reply();
     }
     Reply error = ClientNames.error(attribute, argv[3]);
     error = error != null ? error : ClientNames.reserve(session, attribute, argv[3]);

@@ -97,6 +97,8 @@ final class ConfigCommands {
         .inOrder("config|get", CommandUtils.lookup(this::get))
         .inOrder("config|set", (NodeCommand.Async) this::set)
         .inEntry("config|set", EntryCommand.thenOnNode(this::forEntry))
+        .beforeExec(
+            "config|set", (session, queued, limits) -> validate(session, queued.arguments()))
         .inOrder(
             "config|resetstat", queries.command(Query.RESET_STATS, (argv, answers) -> Reply.OK))
         .inOrder("config|rewrite", CommandUtils.prompt((session, argv) -> rewrite(session)));
@@ -172,8 +174,9 @@ final class ConfigCommands {
         String sharedName = parameters.sharedName(name);
         if (parameters.isInMemory(name)) {
           if (session.isPlain() && value.length() > SharedValues.MAX_VALUE_BYTES) {
-            throw new BadValue(
-                "argument must have at most " + SharedValues.MAX_VALUE_BYTES + " bytes");
+            throw CommandException.ofLimit(
+                failed(
+                    name, "argument must have at most " + SharedValues.MAX_VALUE_BYTES + " bytes"));
           }
           local.put(name, value);
         } else if (sharedName != null) {

@@ -107,6 +107,14 @@ final class ConnectionCommands {
         .immediate("ping", CommandUtils.prompt(ConnectionCommands::ping))
         .immediate("echo", CommandUtils.prompt((session, argv) -> Reply.bulk(argv[1])))
         .inOrder("hello", CommandUtils.prompt(commands::hello))
+        .beforeExec(
+            "hello",
+            (session, queued, limits) -> {
+              byte[] name = HelloArguments.parse(queued.arguments()).name();
+              if (name != null) {
+                ClientNames.reserveAhead(session, "name", name);
+              }
+            })
         .inOrder("auth", CommandUtils.prompt(ConnectionCommands::auth))
         .immediate("select", CommandUtils.prompt(ConnectionCommands::select))
         .inOrder("quit", CommandUtils.prompt(ConnectionCommands::quit))

@@ -106,12 +106,19 @@ public final class PubSubBroker {
   // ------------------------------------------------------------------ subscriptions
 
   /** Whether subscribing to all of the command's arguments would stay within the memory limit. */
-  synchronized boolean hasCapacityFor(byte[][] argv) {
+  boolean hasCapacityFor(byte[][] argv) {
+    return hasCapacityFor(List.<byte[][]>of(argv));
+  }
+
+  /** The same for several commands together. */
+  synchronized boolean hasCapacityFor(List<byte[][]> commands) {
     long more = 0;
     long moreHeap = 0;
-    for (int i = 1; i < argv.length; i++) {
-      more += OVERHEAD_BYTES + argv[i].length;
-      moreHeap += heapBytes(argv[i].length);
+    for (byte[][] argv : commands) {
+      for (int i = 1; i < argv.length; i++) {
+        more += OVERHEAD_BYTES + argv[i].length;
+        moreHeap += heapBytes(argv[i].length);
+      }
     }
     return bytes + more <= maxBytes && moreHeap <= pool.remainingBytes(memory.use());
   }

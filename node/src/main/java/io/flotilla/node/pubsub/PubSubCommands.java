@@ -132,7 +132,10 @@ public final class PubSubCommands implements CommandFeature {
         new PublishCommand(Topic.SHARD_CHANNEL, broker, peers, relay, plain);
     for (Topic topic : Topic.values()) {
       SubscribeCommand subscribe = new SubscribeCommand(broker, plain, topic);
-      bindings.run(topic.subscribed(), subscribe).inEntry(topic.subscribed(), subscribe);
+      bindings
+          .run(topic.subscribed(), subscribe)
+          .inEntry(topic.subscribed(), subscribe)
+          .beforeExec(topic.subscribed(), subscribe);
     }
     bindings
         .run("unsubscribe", new UnsubscribeCommand(broker, plain, Topic.CHANNEL))

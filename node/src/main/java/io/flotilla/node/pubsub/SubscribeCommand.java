@@ -3,17 +3,20 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.EntryCommand;
+import io.flotilla.node.session.LimitCheck;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.TransactionLimits;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
-final class SubscribeCommand implements CommandRunner, EntryCommand {
-  private static final Reply TOO_MANY =
+final class SubscribeCommand implements CommandRunner, EntryCommand, LimitCheck {
+  private static final Reply.Error TOO_MANY =
       Reply.error(
           "ERR too many subscriptions on this node; raise client.subscription-mebibytes or -Xmx");
 
@@ -45,6 +48,21 @@ final class SubscribeCommand implements CommandRunner, EntryCommand {
   public void runInExec(Session session, ClientRequest queued, ReplyCallback later) {
     plain.awaitAnnouncement(session, null);
     replyInExec(session, subscribe(session, queued).iterator(), later);
+  }
+
+  /** The subscriptions of one transaction, which must fit together. */
+  private final class Queued implements TransactionLimits.Part {
+    private final List<byte[][]> commands = new ArrayList<>();
+
+    @Override
+    public void finish(Consumer<Reply> callback) {
+      callback.accept(broker.hasCapacityFor(commands) ? Reply.OK : TOO_MANY);
+    }
+  }
+
+  @Override
+  public void check(Session session, ClientRequest queued, TransactionLimits transaction) {
+    transaction.part(Queued.class, Queued::new).commands.add(queued.arguments());
   }
 
   @Override

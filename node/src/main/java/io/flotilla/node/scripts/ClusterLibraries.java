@@ -101,6 +101,15 @@ final class ClusterLibraries {
     this.timeout = timeout;
   }
 
+  ClusterAccess cluster() {
+    return cluster;
+  }
+
+  /** The libraries of that cluster, which is this one or the copy of a trial. */
+  ClusterLibraries of(ClusterAccess target) {
+    return target.equals(cluster) ? this : new ClusterLibraries(target, timeout, migrationRun);
+  }
+
   int featureLevel() {
     return cluster.metadata().getFeatureLevel();
   }
@@ -120,7 +129,7 @@ final class ClusterLibraries {
 
   private static void checkCodeSize(LibrarySet set) {
     if (set.codeBytes() > LibrarySet.MAX_CODE_BYTES) {
-      throw new CommandException(
+      throw CommandException.ofLimit(
           "ERR the compiled size of all function libraries must not exceed "
               + LibrarySet.MAX_CODE_BYTES
               + " bytes");
@@ -129,7 +138,7 @@ final class ClusterLibraries {
 
   private static void checkSize(int count, long bytes) {
     if (count > MetadataLimits.MAX_LIBRARIES || bytes > MetadataLimits.MAX_LIBRARY_BYTES) {
-      throw new CommandException(
+      throw CommandException.ofLimit(
           "ERR a cluster can have at most "
               + MetadataLimits.MAX_LIBRARIES
               + " libraries, with "

@@ -7,16 +7,14 @@ import static io.flotilla.statemachine.command.CommandFlag.NOSCRIPT;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 import static io.flotilla.statemachine.command.CommandFlag.WRITE;
 
+import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataCommand;
 import io.flotilla.node.scripts.ClusterLibraries.Policy;
-import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
-import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.GlobMatchBudget;
-import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
@@ -32,7 +30,6 @@ import io.flotilla.statemachine.scripting.functions.RegisteredFunction;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.function.BiFunction;
 
 /** The FUNCTION subcommands. Any node handles them for the whole cluster. */
 final class FunctionCommands {
@@ -124,42 +121,29 @@ final class FunctionCommands {
     for (String change : List.of("load", "delete", "flush", "restore")) {
       bindings.inEntry("function|" + change, EntryCommand.thenOnNode(EntryCommand.UNCHANGED));
     }
+    ClusterAccess cluster = libraries.cluster();
+    MetadataCommand.bind(bindings, "function|load", cluster, change(this::load));
+    MetadataCommand.bind(bindings, "function|restore", cluster, change(this::restore));
+    MetadataCommand.bindDeletion(bindings, "function|delete", cluster, change(this::delete));
+    MetadataCommand.bindDeletion(
+        bindings, "function|flush", cluster, change((target, argv, plain) -> flush(target, argv)));
     bindings
-        .run("function|load", new Change(this::load))
-        .run("function|delete", new Change(this::delete))
-        .run("function|flush", new ClusterWideCommand(Target.NODE, this::flush))
-        .run("function|restore", new Change(this::restore))
         .run("function|dump", new ClusterWideCommand(Target.NODE, argv -> dump()))
         .run("function|list", new ClusterWideCommand(Target.NODE, this::list))
         .run("function|stats", new ClusterWideCommand(Target.NODE, argv -> stats()));
   }
 
-  /** A cluster-wide command whose work also receives whether the client uses the plain port. */
-  private record Change(BiFunction<byte[][], Boolean, Reply> work) implements CommandRunner {
-    @Override
-    public void run(Session session, ClientRequest request) {
-      runInExec(session, request, request);
-    }
-
-    @Override
-    public void runInExec(
-        Session session, ClientRequest request, NodeCommand.ReplyCallback callback) {
-      new ClusterWideCommand(target(), argv -> work.apply(argv, session.isPlain()))
-          .runInExec(session, request, callback);
-    }
-
-    @Override
-    public Target target() {
-      return Target.NODE;
-    }
-
-    @Override
-    public Ordering ordering() {
-      return Ordering.IN_ORDER;
-    }
+  /** A change of these libraries, which also receives whether the client uses the plain port. */
+  private interface Change {
+    Reply apply(ClusterLibraries target, byte[][] argv, boolean plain);
   }
 
-  private Reply load(byte[][] argv, boolean plain) {
+  private MetadataCommand.Change change(Change change) {
+    return (session, request, database) ->
+        cluster -> change.apply(libraries.of(cluster), request.arguments(), session.isPlain());
+  }
+
+  private Reply load(ClusterLibraries target, byte[][] argv, boolean plain) {
     int last = argv.length - 1;
     for (int i = 2; i < last; i++) {
       if (!Ascii.equalsIgnoreCase(argv[i], "REPLACE")) {
@@ -167,7 +151,7 @@ final class FunctionCommands {
       }
     }
     List<String> names =
-        libraries.load(
+        target.load(
             () -> compile(List.of(argv[last])),
             last > 2 ? Policy.REPLACE : Policy.APPEND,
             plain,
@@ -175,19 +159,19 @@ final class FunctionCommands {
     return Reply.bulk(names.getFirst());
   }
 
-  private Reply delete(byte[][] argv, boolean plain) {
-    libraries.delete(Ascii.text(argv[2]), plain);
+  private Reply delete(ClusterLibraries target, byte[][] argv, boolean plain) {
+    target.delete(Ascii.text(argv[2]), plain);
     return Reply.OK;
   }
 
-  private Reply flush(byte[][] argv) {
+  private Reply flush(ClusterLibraries target, byte[][] argv) {
     if (argv.length > 3) {
       return tooManyArguments(argv);
     }
     if (!isValidFlush(argv)) {
       return Reply.error("ERR FUNCTION FLUSH only supports SYNC|ASYNC option");
     }
-    libraries.flush();
+    target.flush();
     return Reply.OK;
   }
 
@@ -199,12 +183,12 @@ final class FunctionCommands {
                 || Ascii.equalsIgnoreCase(argv[2], "SYNC")));
   }
 
-  private Reply restore(byte[][] argv, boolean plain) {
+  private Reply restore(ClusterLibraries target, byte[][] argv, boolean plain) {
     if (argv.length > 4) {
       return tooManyArguments(argv);
     }
     Policy policy = argv.length == 3 ? Policy.APPEND : policy(argv[3]);
-    libraries.load(
+    target.load(
         () -> compile(texts(argv[2])),
         policy,
         plain,
@@ -214,7 +198,7 @@ final class FunctionCommands {
 
   private static List<FunctionLibrary> compile(List<byte[]> texts) {
     if (texts.stream().anyMatch(ScriptTextLimit::isTooLong)) {
-      throw new CommandException(ScriptTextLimit.TOO_LONG);
+      throw CommandException.ofLimit(ScriptTextLimit.TOO_LONG);
     }
     return ClusterLibraries.compile(texts);
   }
@@ -231,7 +215,8 @@ final class FunctionCommands {
 
   private List<byte[]> texts(byte[] payload) {
     if (payload.length > MAX_PAYLOAD_BYTES) {
-      throw new CommandException("ERR the payload is longer than " + MAX_PAYLOAD_BYTES + " bytes");
+      throw CommandException.ofLimit(
+          "ERR the payload is longer than " + MAX_PAYLOAD_BYTES + " bytes");
     }
     if (!FeatureLevel.acceptsLibraryFooter(libraries.featureLevel(), payload)) {
       throw new CommandException("ERR DUMP payload version or checksum are wrong");

@@ -8,16 +8,17 @@ import com.google.protobuf.ByteString;
 import com.google.protobuf.UnsafeByteOperations;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataCommand;
+import io.flotilla.node.clusterwide.MetadataTrial;
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry;
 import io.flotilla.node.session.CommandRunner;
-import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.KeyDeletion;
 import io.flotilla.node.session.NodeCommand;
-import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
+import io.flotilla.node.session.TransactionLimits;
 import io.flotilla.proto.metadata.SearchIndex;
 import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.acl.Permissions;
@@ -78,9 +79,13 @@ final class IndexCommands {
                       .flags(WRITE),
                   spec("FT.ALIASDEL alias").summary("Deletes an alias.").flags(WRITE))));
 
-  /** A request, with the state that its session had when it started. */
+  /** A request, with the state that its session had when it started, and the cluster to change. */
   private record Call(
-      Session session, ClientRequest request, Permissions permissions, int database) {
+      Session session,
+      ClientRequest request,
+      Permissions permissions,
+      int database,
+      ClusterAccess target) {
     ByteString argument(int position) {
       return UnsafeByteOperations.unsafeWrap(request.arguments()[position]);
     }
@@ -113,31 +118,6 @@ final class IndexCommands {
     }
   }
 
-  private record Runner(Function<Call, Reply> work) implements CommandRunner {
-    @Override
-    public void run(Session session, ClientRequest request) {
-      runInExec(session, request, request);
-    }
-
-    @Override
-    public void runInExec(Session session, ClientRequest request, ReplyCallback callback) {
-      Permissions permissions = session.context().registry().authenticator().permissions(session);
-      Call call = new Call(session, request, permissions, session.client().database());
-      new ClusterWideCommand(target(), argv -> work.apply(call))
-          .runInExec(session, request, callback);
-    }
-
-    @Override
-    public Target target() {
-      return Target.NODE;
-    }
-
-    @Override
-    public Ordering ordering() {
-      return Ordering.IN_ORDER;
-    }
-  }
-
   private final ClusterAccess cluster;
   private final ClusterIndexes indexes;
   private final NodeSearch search;
@@ -155,17 +135,38 @@ final class IndexCommands {
   }
 
   void bind(CommandRegistry.Bindings bindings) {
+    MetadataCommand.bind(bindings, "ft.create", cluster, withCall(this::create));
+    MetadataCommand.bind(bindings, "ft.alter", cluster, withCall(this::alter));
+    MetadataCommand.bind(
+        bindings, "ft.aliasadd", cluster, withCall(call -> setAlias(call, /* mayMove= */ false)));
+    MetadataCommand.bind(
+        bindings, "ft.aliasupdate", cluster, withCall(call -> setAlias(call, /* mayMove= */ true)));
+    MetadataCommand.bindDeletion(bindings, "ft.aliasdel", cluster, withCall(this::deleteAlias));
     bindings
-        .run("ft.create", new Runner(this::create))
-        .run("ft.alter", new Runner(this::alter))
-        .run("ft.dropindex", new Runner(call -> drop(call, hasOption(call, 2, "DD"))))
-        .run("ft.drop", new Runner(call -> drop(call, !hasOption(call, 2, "KEEPDOCS"))))
-        .run("ft.del", new Runner(this::deleteDocument))
-        .run("ft._list", new Runner(this::list))
-        .run("ft.aliasadd", new Runner(call -> setAlias(call, /* mayMove= */ false)))
-        .run("ft.aliasupdate", new Runner(call -> setAlias(call, /* mayMove= */ true)))
-        .run("ft.aliasdel", new Runner(this::deleteAlias))
-        .flushListener(this::dropAll);
+        .run("ft.dropindex", runner(call -> drop(call, hasOption(call, 2, "DD"))))
+        .run("ft.drop", runner(call -> drop(call, !hasOption(call, 2, "KEEPDOCS"))))
+        .run("ft.del", runner(this::deleteDocument))
+        .run("ft._list", runner(this::list))
+        .flushListener(this::dropAll)
+        .beforeExec("flushall", (session, queued, limits) -> dropAllInTrial(session, limits))
+        .beforeExec(
+            "flushdb",
+            (session, queued, limits) -> {
+              if (limits.database() == Databases.FIRST) {
+                dropAllInTrial(session, limits);
+              }
+            });
+  }
+
+  private CommandRunner runner(Function<Call, Reply> work) {
+    return new MetadataCommand(cluster, withCall(work));
+  }
+
+  private static MetadataCommand.Change withCall(Function<Call, Reply> work) {
+    return (session, request, database) -> {
+      Permissions permissions = session.context().registry().authenticator().permissions(session);
+      return target -> work.apply(new Call(session, request, permissions, database, target));
+    };
   }
 
   private Reply create(Call call) {
@@ -173,12 +174,14 @@ final class IndexCommands {
       return Reply.error("Cannot create index on db != 0");
     }
     SearchIndex index = define(call, call.argument(1), call.argumentsFrom(2));
-    change(set -> {
-      if (set.find(index.getName()) != null) {
-        throw new CommandException("Index already exists");
-      }
-      set.define(index);
-    });
+    change(
+        call.target(),
+        set -> {
+          if (set.find(index.getName()) != null) {
+            throw new CommandException("Index already exists");
+          }
+          set.define(index);
+        });
     return Reply.OK;
   }
 
@@ -191,11 +194,13 @@ final class IndexCommands {
         || !Ascii.equalsIgnoreCase(argv[at + 1], "ADD")) {
       throw new CommandException("Unknown argument: expected SCHEMA ADD");
     }
-    change(set -> {
-      IndexDefinition old = call.require(set).definition();
-      ByteString name = ByteString.copyFrom(Ascii.bytes(old.name()));
-      set.define(define(call, name, old.argumentsWith(call.argumentsFrom(at + 2))));
-    });
+    change(
+        call.target(),
+        set -> {
+          IndexDefinition old = call.require(set).definition();
+          ByteString name = ByteString.copyFrom(Ascii.bytes(old.name()));
+          set.define(define(call, name, old.argumentsWith(call.argumentsFrom(at + 2))));
+        });
     return Reply.OK;
   }
 
@@ -227,13 +232,13 @@ final class IndexCommands {
   /** Deletes the documents first, so that a retry completes an interrupted command. */
   private Reply drop(Call call, boolean withDocuments) {
     if (!withDocuments) {
-      change(set -> set.remove(call.require(set).id()));
+      change(cluster, set -> set.remove(call.require(set).id()));
       return Reply.OK;
     }
     Index index = call.require(indexes.read());
     MultiStepChange steps = new MultiStepChange();
     deletion(call, index, steps).run(index.definition().name());
-    steps.change(() -> change(set -> set.removeUnchanged(index)));
+    steps.change(() -> change(cluster, set -> set.removeUnchanged(index)));
     return Reply.OK;
   }
 
@@ -268,7 +273,7 @@ final class IndexCommands {
     try {
       List<SearchIndex> flushed = indexes.read().all(); // A retry must spare newer indexes.
       if (!flushed.isEmpty()) {
-        change(set -> flushed.forEach(index -> set.remove(index.getId())));
+        change(cluster, set -> flushed.forEach(index -> set.remove(index.getId())));
       }
       return Reply.OK;
     } catch (CommandException e) {
@@ -276,6 +281,14 @@ final class IndexCommands {
           "TIMEOUT partially applied: the keys are deleted, but the search indexes may remain: "
               + e.reply().text());
     }
+  }
+
+  private void dropAllInTrial(Session session, TransactionLimits limits) {
+    MetadataTrial.of(session, limits, cluster)
+        .addDeletion(copy -> {
+          change(copy, set -> set.retainNames(List.of()));
+          return Reply.OK;
+        });
   }
 
   private Reply list(Call call) {
@@ -289,33 +302,42 @@ final class IndexCommands {
 
   private Reply setAlias(Call call, boolean mayMove) {
     ByteString alias = call.argument(1);
-    change(set -> {
-      call.require(
-          set.named(call.argument(2)), MissingIndex.ERROR + " (or name is an alias itself)");
-      if (set.named(alias) != null) {
-        throw new CommandException("Alias conflicts with an existing index name");
-      }
-      SearchIndex previous = set.withAlias(alias);
-      if (previous != null) {
-        if (!mayMove) {
-          throw new CommandException("Alias already exists");
-        }
-        call.requireAccess(IndexSet.parse(previous), /* write= */ false);
-      }
-      set.setAlias(alias, call.argument(2));
-    });
+    change(
+        call.target(),
+        set -> {
+          call.require(
+              set.named(call.argument(2)), MissingIndex.ERROR + " (or name is an alias itself)");
+          if (set.named(alias) != null) {
+            throw new CommandException("Alias conflicts with an existing index name");
+          }
+          SearchIndex previous = set.withAlias(alias);
+          if (previous != null) {
+            if (!mayMove) {
+              throw new CommandException("Alias already exists");
+            }
+            call.requireAccess(IndexSet.parse(previous), /* write= */ false);
+          }
+          set.setAlias(alias, call.argument(2));
+        });
     return Reply.OK;
   }
 
   private Reply deleteAlias(Call call) {
-    change(set -> {
-      call.require(set.withAlias(call.argument(1)), "Alias does not exist");
-      set.setAlias(call.argument(1), null);
-    });
+    change(
+        call.target(),
+        set -> {
+          call.require(set.withAlias(call.argument(1)), "Alias does not exist");
+          set.setAlias(call.argument(1), null);
+        });
     return Reply.OK;
   }
 
-  private void change(Consumer<IndexSet> edit) {
-    search.awaitVersionOnPeers(indexes.change(edit));
+  /** The target is this cluster, or the copy of a trial. */
+  private void change(ClusterAccess target, Consumer<IndexSet> edit) {
+    if (target.equals(cluster)) {
+      search.awaitVersionOnPeers(indexes.change(edit));
+    } else {
+      var unused = new ClusterIndexes(target, 0).change(edit);
+    }
   }
 }

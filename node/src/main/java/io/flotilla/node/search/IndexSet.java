@@ -134,7 +134,7 @@ final class IndexSet {
   void validate(int featureLevel) {
     String error = SearchIndexRegistry.validate(all(), featureLevel);
     if (error != null) {
-      throw new CommandException("ERR " + error);
+      throw CommandException.ofLimit("ERR " + error);
     }
   }
 

@@ -24,6 +24,7 @@ public final class BoundCommand {
   private final @Nullable CommandRunner runner;
   private final RequestGate[] permissionGates;
   private final RequestGate[] modeGates;
+  private final List<LimitCheck> limitChecks;
   private final Target target;
   private final Ordering ordering;
   private final int onlyKeyIndex;
@@ -47,7 +48,12 @@ public final class BoundCommand {
   /** Has a bit for each form with which a node command has had a large reply. */
   private final AtomicLong largeForms = new AtomicLong();
 
-  BoundCommand(Command command, @Nullable CommandRunner runner, List<RequestGate> gates) {
+  BoundCommand(
+      Command command,
+      @Nullable CommandRunner runner,
+      List<RequestGate> gates,
+      List<LimitCheck> limitChecks) {
+    this.limitChecks = List.copyOf(limitChecks);
     this.permissionGates = gatesOf(command, Stage.PERMISSIONS, gates);
     this.modeGates = gatesOf(command, Stage.MODE, gates);
     this.command = command;
@@ -79,6 +85,10 @@ public final class BoundCommand {
     return gates.stream()
         .filter(gate -> gate.stage() == stage && gate.appliesTo(command))
         .toArray(RequestGate[]::new);
+  }
+
+  List<LimitCheck> limitChecks() {
+    return limitChecks;
   }
 
   /** Records the size of a node command's reply, or of a part of it. */

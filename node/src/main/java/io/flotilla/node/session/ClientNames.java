@@ -3,6 +3,7 @@ package io.flotilla.node.session;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.HashMap;
 import java.util.Map;
@@ -18,6 +19,10 @@ public final class ClientNames implements SessionFeature {
 
   private static final Reply.Error NO_MEMORY =
       Reply.error("OOM the node has no memory for further long client names");
+
+  private static final Reply.Error TOO_LONG =
+      Reply.error(
+          "ERR a client name, lib-name or lib-ver may have at most " + MAX_BYTES + " bytes");
 
   private final MemoryPool pool;
   private final Reservation memory;
@@ -38,7 +43,22 @@ public final class ClientNames implements SessionFeature {
             .reserve(attribute, name.length);
   }
 
-  /** The same, given its length. Names leave a quarter of the memory to new connections. */
+  /** Reserves a value that a transaction will set, or throws if it exceeds a limit. */
+  public static void reserveAhead(Session session, String attribute, byte[] name) {
+    if (name.length > MAX_BYTES) {
+      throw CommandException.ofLimit(TOO_LONG);
+    }
+    ClientNames names = session.featureIfUsed(ClientNames.class);
+    boolean grows = names == null || name.length > names.lengths.getOrDefault(attribute, 0);
+    if (grows && reserve(session, attribute, name) != null) {
+      throw CommandException.ofLimit(NO_MEMORY);
+    }
+  }
+
+  /**
+   * Like {@link #reserve(Session, String, byte[])}, given the length. Names leave a quarter of the
+   * memory to new connections.
+   */
   public Reply.@Nullable Error reserve(String attribute, int length) {
     if (length <= UNCOUNTED_BYTES) {
       return null;
@@ -58,6 +78,14 @@ public final class ClientNames implements SessionFeature {
     memory.close();
   }
 
+  /** Throws the {@linkplain #error(byte[]) error} for this connection name, if it has one. */
+  static void validate(byte[] name) {
+    Reply.Error error = error(name);
+    if (error != null) {
+      throw error.equals(TOO_LONG) ? CommandException.ofLimit(error) : new CommandException(error);
+    }
+  }
+
   /** The error for this connection name; null if it is valid. */
   public static Reply.@Nullable Error error(byte[] name) {
     return error("Client names", name);
@@ -66,8 +94,7 @@ public final class ClientNames implements SessionFeature {
   /** The error for this value of the given attribute; null if it is valid. */
   public static Reply.@Nullable Error error(String attribute, byte[] name) {
     if (name.length > MAX_BYTES) {
-      return Reply.error(
-          "ERR a client name, lib-name or lib-ver may have at most " + MAX_BYTES + " bytes");
+      return TOO_LONG;
     }
     for (byte b : name) {
       if (b < '!' || b > '~') { // Redis's rule: printable ASCII without spaces

@@ -359,6 +359,7 @@ final class CommandDispatcher {
     waits.end(Reason.NO_LEADER);
     waits.end(Reason.PAUSED);
     waits.end(Reason.REPLY_MEMORY);
+    waits.end(Reason.LIMIT_CHECKS);
   }
 
   /** Rechecks the requests that wait for anything other than earlier replies. */

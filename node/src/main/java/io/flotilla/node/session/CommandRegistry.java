@@ -31,6 +31,7 @@ public final class CommandRegistry {
     private final Map<String, LongSupplier> gauges = new HashMap<>();
     private final Map<String, EntryCommand> entryCommands = new HashMap<>();
     private final Map<String, ScriptCommand> scriptCommands = new HashMap<>();
+    private final Map<String, List<LimitCheck>> limitChecks = new HashMap<>();
     private @Nullable Authenticator authenticator;
     private PauseExemption pauseExemption = (command, argv, recheck) -> false;
     private FlushListener flushListener = (session, callback) -> callback.complete(Reply.OK);
@@ -71,6 +72,12 @@ public final class CommandRegistry {
     /** Binds the part of a node command that runs in the log entry of a transaction. */
     public Bindings inEntry(String fullName, EntryCommand command) {
       entryCommands.put(fullName, command);
+      return this;
+    }
+
+    /** Adds a check that a command must pass before its transaction has any effect. */
+    public Bindings beforeExec(String fullName, LimitCheck check) {
+      limitChecks.computeIfAbsent(fullName, any -> new ArrayList<>()).add(check);
       return this;
     }
 
@@ -138,7 +145,11 @@ public final class CommandRegistry {
     for (Command command : table.all()) {
       CommandRunner bound = all.runners.remove(command.fullName());
       BoundCommand entry =
-          new BoundCommand(command, bound == null ? runner(command) : bound, bindings.gates);
+          new BoundCommand(
+              command,
+              bound == null ? runner(command) : bound,
+              bindings.gates,
+              bindings.limitChecks.getOrDefault(command.fullName(), List.of()));
       entries.put(command, entry);
       byFullName.put(command.fullName(), entry);
     }

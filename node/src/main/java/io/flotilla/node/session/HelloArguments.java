@@ -4,7 +4,6 @@ import io.flotilla.node.resp.Protocol;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.CommandException;
-import io.flotilla.statemachine.reply.Reply;
 import org.jspecify.annotations.Nullable;
 
 /** The parsed arguments of HELLO. Each is null if it was omitted. */
@@ -27,10 +26,7 @@ public record HelloArguments(
         password = argv[++i];
       } else if (Ascii.equalsIgnoreCase(argv[i], "SETNAME") && i + 1 < argv.length) {
         name = argv[++i];
-        Reply.Error error = ClientNames.error(name);
-        if (error != null) {
-          throw new CommandException(error);
-        }
+        ClientNames.validate(name);
       } else {
         throw new CommandException(
             "ERR Syntax error in HELLO option '" + Ascii.text(argv[i]) + "'");

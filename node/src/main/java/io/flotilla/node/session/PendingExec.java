@@ -33,6 +33,7 @@ final class PendingExec {
   private final List<ClientRequest> commands;
   private final TransactionAccess access;
   private final TransactionPlan plan;
+  private final @Nullable TransactionLimits limits;
   private final Reply[] replies;
 
   /** Whether later requests wait for its reply, because it may change how they are handled. */
@@ -66,7 +67,8 @@ final class PendingExec {
       ClientRequest exec,
       List<ClientRequest> commands,
       TransactionAccess access,
-      TransactionPlan plan) {
+      TransactionPlan plan,
+      @Nullable TransactionLimits limits) {
     this.session = session;
     this.context = session.context();
     this.pendingExecs = pendingExecs;
@@ -77,6 +79,7 @@ final class PendingExec {
     this.commands = commands;
     this.access = access;
     this.plan = plan;
+    this.limits = limits;
     this.replies = new Reply[commands.size()];
     this.missing = replies.length + 1;
     this.changesSession = plan.holdsLaterRequests();
@@ -115,6 +118,10 @@ final class PendingExec {
 
   ClientRequest request() {
     return exec;
+  }
+
+  @Nullable TransactionLimits limits() {
+    return limits;
   }
 
   boolean isStartingCommand() {
@@ -303,6 +310,9 @@ final class PendingExec {
   }
 
   private void finish(Reply reply) {
+    if (limits != null) {
+      limits.close();
+    }
     if (changesSession) {
       exec.replyStarted();
       session.transactionEnded();

@@ -651,6 +651,11 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     return transactions.isInExec();
   }
 
+  /** The checks that the transaction of the starting command has passed; null without any. */
+  public @Nullable TransactionLimits passedLimits() {
+    return transactions.passedLimits();
+  }
+
   /** Whether the client gets no new messages, because it sent QUIT or disconnected. */
   public boolean isClosing() {
     return waits.has(Reason.CLOSING);

@@ -18,6 +18,7 @@ import java.util.Set;
  *   PAUSED        a request waits for CLIENT PAUSE to end         ── UNPAUSE, or the pause expires
  *   PUSHES        a request waits for a {@link PushSource}        ── earlier pushes have arrived
  *   REPLY_MEMORY  a node command is likely to have a large reply  ── the node has memory for replies
+ *   LIMIT_CHECKS  EXEC waits for its {@link TransactionLimits}    ── they have a result
  *   PARKED        requests failed without effect: {@link ParkedRequests} ── each has its reply
  *   BLOCKED       a blocking command has started                  ── its reply is ready
  *   HELD          a running command must not be overtaken         ── its reply is ready
@@ -28,7 +29,7 @@ import java.util.Set;
  *   CLOSING       the connection closes after its replies         ── never
  * </pre>
  *
- * <p>The first six hold the request in the {@link CommandDispatcher}; there is at most one, since
+ * <p>The first seven hold the request in the {@link CommandDispatcher}; there is at most one, since
  * nothing is decoded after it. When such a wait ends, the request is dispatched again from the
  * start and may hit another reason.
  */
@@ -40,6 +41,7 @@ final class SessionPauseReasons {
     PAUSED,
     PUSHES,
     REPLY_MEMORY,
+    LIMIT_CHECKS,
     PARKED,
     BLOCKED,
     HELD,

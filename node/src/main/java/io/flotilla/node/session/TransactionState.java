@@ -6,6 +6,7 @@ import io.flotilla.node.routing.RouteTable;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.SessionPauseReasons.Reason;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.ids.ShardId;
@@ -69,6 +70,9 @@ final class TransactionState {
 
   /** Whether it has lacked memory, and so keeps no commands. */
   private boolean isAbandoned;
+
+  /** The checks that EXEC has started, until it submits the transaction. */
+  private @Nullable TransactionLimits limits;
 
   private Map<WatchedKey, Watch> watched = new LinkedHashMap<>();
   private long watchedBytes;
@@ -162,6 +166,11 @@ final class TransactionState {
   /** The EXEC whose node command is starting. */
   ClientRequest runningExec() {
     return pendingExecs.element().request();
+  }
+
+  /** The checks that the transaction of the starting command has passed, if there are any. */
+  @Nullable TransactionLimits passedLimits() {
+    return isInExec() ? pendingExecs.element().limits() : null;
   }
 
   /** Whether a WATCH is still pending, so that the versions EXEC must compare are not yet known. */
@@ -264,6 +273,7 @@ final class TransactionState {
   /** Ends the transaction, if there is one, and unwatches all keys. */
   void end() {
     releaseQueue();
+    closeLimits();
     queue = null;
     isAbandoned = false;
     dirty = false;
@@ -273,8 +283,16 @@ final class TransactionState {
 
   /** Called when the connection has closed. */
   void close() {
+    closeLimits();
     queue = null;
     unwatch();
+  }
+
+  private void closeLimits() {
+    if (limits != null) {
+      limits.close();
+      limits = null;
+    }
   }
 
   /** Whether no queued command runs on a shard, which would order EXEC after earlier requests. */
@@ -383,8 +401,22 @@ final class TransactionState {
       return;
     }
     TransactionAccess access =
-        context.registry().authenticator().checkTransaction(session, commands);
-    session.shards().routeTransaction(request, commands, access.withErrorsOf(commands));
+        context
+            .registry()
+            .authenticator()
+            .checkTransaction(session, commands)
+            .withErrorsOf(commands);
+    if (limits == null) {
+      limits = TransactionLimits.start(session, request, commands, access);
+    }
+    Reply.Error exceeded = limits == null ? null : limits.rejection();
+    if (exceeded != null) {
+      session.dispatcher().reject(request, RedisErrors.execAbort(exceeded));
+    } else if (limits != null && limits.isPending()) {
+      session.dispatcher().hold(request, Reason.LIMIT_CHECKS);
+    } else {
+      session.shards().routeTransaction(request, commands, access);
+    }
   }
 
   private boolean runsOnShard(ClientRequest queued) {
@@ -411,10 +443,12 @@ final class TransactionState {
     commands.forEach(each -> Monitor.feed(session, each));
     Monitor.feed(session, request);
     request.holdHeap(retainedByQueue() + paddingBytes + watchedBytes);
+    TransactionLimits passed = limits;
+    limits = null;
     end();
     session.replyQueue().add(request);
     PendingExec pendingExec =
-        new PendingExec(session, pendingExecs, request, commands, access, plan);
+        new PendingExec(session, pendingExecs, request, commands, access, plan, passed);
     if (shard == null) {
       pendingExec.begin(List.of());
     } else if (ofReplica) {

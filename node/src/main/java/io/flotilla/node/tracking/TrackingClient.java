@@ -5,6 +5,7 @@ import io.flotilla.node.session.ClientMemory;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
+import io.flotilla.node.session.TransactionLimits;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
@@ -12,6 +13,7 @@ import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,6 +24,9 @@ import org.jspecify.annotations.Nullable;
 final class TrackingClient implements SessionFeature {
   private final Session session;
   private final TrackingTable table;
+
+  private static final Reply TOO_MANY_PREFIXES =
+      Reply.error("ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
 
   /** Null while tracking is off. */
   private volatile @Nullable TrackingOptions options;
@@ -92,6 +97,39 @@ final class TrackingClient implements SessionFeature {
     }
   }
 
+  /** The prefixes that a transaction adds, which must fit together. */
+  private final class QueuedPrefixes implements TransactionLimits.Part {
+    private final List<TrackingOptions> added = new ArrayList<>();
+    private int count;
+
+    QueuedPrefixes() {
+      TrackingOptions current = options;
+      count = current == null ? 0 : current.prefixes().size();
+    }
+
+    void add(byte[][] argv) {
+      TrackingOptions given = TrackingOptions.parse(argv, id -> true);
+      if (new Arguments(argv).is(2, "OFF")) {
+        added.clear();
+        count = 0;
+      } else if (given.broadcast()) {
+        added.add(given);
+        count += given.prefixes().size();
+        TrackingOptions.checkPrefixCount(count);
+      }
+    }
+
+    @Override
+    public void finish(Consumer<Reply> callback) {
+      callback.accept(table.hasCapacityFor(added) ? Reply.OK : TOO_MANY_PREFIXES);
+    }
+  }
+
+  /** Checks a queued CLIENT TRACKING before its transaction runs. */
+  void checkLimits(byte[][] argv, TransactionLimits transaction) {
+    transaction.part(QueuedPrefixes.class, QueuedPrefixes::new).add(argv);
+  }
+
   @Override
   public void transactionEnded() {
     if (execExamined && options == null) {
@@ -133,8 +171,7 @@ final class TrackingClient implements SessionFeature {
     }
     TrackingOptions next = given.mergeWith(options);
     if (!tryRegister(next, queue)) {
-      return Reply.error(
-          "ERR too many tracked prefixes on this node; raise client.tracking-mebibytes");
+      return TOO_MANY_PREFIXES;
     }
     options = next;
     prefixBytes =

@@ -39,6 +39,9 @@ public final class TrackingCommands implements CommandFeature {
     bindings
         .inOrder("client|tracking", (NodeCommand.Async) this::tracking)
         .inEntry("client|tracking", new EarlyRegistration())
+        .beforeExec(
+            "client|tracking",
+            (session, queued, limits) -> of(session).checkLimits(queued.arguments(), limits))
         .immediate(
             "client|caching",
             (NodeCommand.Sync) (session, argv) -> of(session).caching(new Arguments(argv)))

@@ -89,9 +89,7 @@ record TrackingOptions(
         before != null && ((optIn && before.optOut) || (optOut && before.optIn)),
         "You can't switch OPTIN/OPTOUT mode" + offFirst);
     List<String> existing = before == null ? List.of() : before.prefixes;
-    rejectIf(
-        existing.size() + prefixes.size() > MAX_PREFIXES,
-        "a client can track at most " + MAX_PREFIXES + " prefixes");
+    checkPrefixCount(existing.size() + prefixes.size());
     Set<String> overlapping = overlapping(existing, prefixes);
     for (int i = 0; i < prefixes.size(); i++) {
       String prefix = prefixes.get(i);
@@ -128,6 +126,13 @@ record TrackingOptions(
                 .formatted(prefix, which, other);
         throw new CommandException(message.replace('\r', ' ').replace('\n', ' '));
       }
+    }
+  }
+
+  static void checkPrefixCount(int count) {
+    if (count > MAX_PREFIXES) {
+      throw CommandException.ofLimit(
+          "ERR a client can track at most " + MAX_PREFIXES + " prefixes");
     }
   }
 

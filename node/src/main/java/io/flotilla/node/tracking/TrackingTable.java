@@ -112,8 +112,7 @@ public final class TrackingTable implements ClientTrackingListener {
       Session session, TrackingOptions options, Invalidations invalidations) {
     Cache known = caches.get(session.id());
     long more = bytes(options) - (known == null ? 0 : bytes(known.options));
-    if (prefixBytes + more > maxBytes
-        || (more > 0 && PREFIX_HEAP_FACTOR * (prefixBytes + more) > poolBytes())) {
+    if (!hasCapacityFor(more)) {
       return false;
     }
     Cache cache = known == null ? new Cache(session, options, invalidations) : known;
@@ -125,6 +124,16 @@ public final class TrackingTable implements ClientTrackingListener {
     prefixBytes += more;
     evictOverLimit();
     return true;
+  }
+
+  /** Whether the prefixes of these options fit beside those that are registered. */
+  synchronized boolean hasCapacityFor(List<TrackingOptions> added) {
+    return hasCapacityFor(added.stream().mapToLong(TrackingTable::bytes).sum());
+  }
+
+  private boolean hasCapacityFor(long more) {
+    return prefixBytes + more <= maxBytes
+        && (more <= 0 || PREFIX_HEAP_FACTOR * (prefixBytes + more) <= poolBytes());
   }
 
   synchronized void unregister(Session session) {

@@ -35,7 +35,7 @@ public final class SearchErrors {
 
   /** The error for an amount above its limit. */
   public static CommandException limitExceeded(long max, String unit) {
-    return new CommandException("Limit exceeded: at most " + max + " " + unit);
+    return CommandException.ofLimit("Limit exceeded: at most " + max + " " + unit);
   }
 
   /** Quotes the start of a client's text. */

@@ -33,7 +33,13 @@ public final class CommandException extends RuntimeException {
     return new CommandException(reply, true);
   }
 
-  boolean isLimit() {
+  /** Aborts a command at such a limit with this error text. */
+  public static CommandException ofLimit(String errorText) {
+    return ofLimit(new Reply.Error(errorText));
+  }
+
+  /** Whether the cause is a limit that Redis lacks. */
+  public boolean isLimit() {
     return isLimit;
   }
 

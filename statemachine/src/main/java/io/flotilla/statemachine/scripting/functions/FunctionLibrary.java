@@ -92,10 +92,9 @@ public final class FunctionLibrary {
     } catch (LuaError error) {
       throw new CommandException(errorPrefix + RedisLibrary.errorMessage(error));
     } catch (BudgetExceeded overrun) {
-      throw new CommandException(
-          errorPrefix
-              + "ERR "
-              + (budget.stepsLeft() < 0 ? "FUNCTION LOAD timeout" : overrun.message()));
+      throw budget.stepsLeft() < 0
+          ? new CommandException(errorPrefix + "ERR FUNCTION LOAD timeout")
+          : CommandException.ofLimit(errorPrefix + "ERR " + overrun.message());
     }
   }
 
