@@ -49,6 +49,9 @@ public final class MetadataMemory {
 
     private long bytes;
 
+    /** The size of the metadata at the end of the trial. */
+    private long grantedFromBytes;
+
     /** Runs changes on this thread. They add to the claim, or use it once it is granted. */
     <T> T call(Supplier<T> changes) {
       CURRENT_CLAIM.set(this);
@@ -61,19 +64,34 @@ public final class MetadataMemory {
 
     private void require(long moreBytes) {
       if (isGranted) {
+        use(moreBytes);
         return;
       }
-      long missingBytes = Math.max(0, growthBytes + moreBytes - bytes);
-      requireFree(missingBytes);
+      long missingBytes = growthBytes + moreBytes - bytes;
+      if (missingBytes > 0) {
+        MetadataMemory.require(missingBytes, freeBytes());
+        add(missingBytes);
+      }
       growthBytes += moreBytes;
-      synchronized (this) {
-        bytes += missingBytes;
-        claimedBytes.addAndGet(isClosed ? 0 : missingBytes);
+    }
+
+    private synchronized void add(long moreBytes) {
+      bytes += moreBytes;
+      claimedBytes.addAndGet(isClosed ? 0 : moreBytes);
+    }
+
+    /** A change that goes beyond the trial needs free memory, like any other. */
+    private void use(long moreBytes) {
+      long freeBytes = freeBytes(bytes);
+      if (moreBytes > 0 && reservation.bytes() + moreBytes > grantedFromBytes + bytes) {
+        MetadataMemory.require(moreBytes, freeBytes);
       }
     }
 
-    /** Ends the trial. */
+    /** Ends the trial. May block. */
     void grant() {
+      update();
+      grantedFromBytes = reservation.bytes();
       isGranted = true;
     }
 
@@ -121,24 +139,15 @@ public final class MetadataMemory {
    */
   public void require(long growthBytes) {
     Claim claim = CURRENT_CLAIM.get();
-    if (claim == null) {
-      requireFree(growthBytes);
-    } else {
+    if (claim != null) {
       claim.require(growthBytes);
+    } else if (growthBytes > 0) {
+      require(growthBytes, freeBytes());
     }
   }
 
-  private void requireFree(long growthBytes) {
-    if (growthBytes <= 0) {
-      return;
-    }
-    update();
-    long belowMaximum = pool.smallestHeapBytes() / SMALLEST_HEAP_FRACTION - reservation.bytes();
-    long freeBytes =
-        Math.max(
-            0,
-            Math.min(belowMaximum, pool.remainingReplicatedBytes(MemoryUse.METADATA))
-                - claimedBytes.get());
+  /** The same against an earlier result of {@link #freeBytes()}. */
+  public static void require(long growthBytes, long freeBytes) {
     if (growthBytes > freeBytes) {
       throw CommandException.ofLimit(
           "OOM this change needs "
@@ -147,5 +156,17 @@ public final class MetadataMemory {
               + freeBytes
               + " left; delete some of them or some keys, or raise -Xmx");
     }
+  }
+
+  /** The amount by which the metadata may grow. May block. */
+  public long freeBytes() {
+    return freeBytes(0);
+  }
+
+  private long freeBytes(long ownClaimBytes) {
+    update();
+    long belowMaximum = pool.smallestHeapBytes() / SMALLEST_HEAP_FRACTION - reservation.bytes();
+    long bytes = Math.min(belowMaximum, pool.remainingReplicatedBytes(MemoryUse.METADATA));
+    return Math.max(0, bytes - Math.max(0, claimedBytes.get() - ownClaimBytes));
   }
 }

@@ -54,7 +54,7 @@ public final class MetadataTrial implements TransactionLimits.Part {
   }
 
   /** Wraps the work of the command that is starting, so that it uses its transaction's claim. */
-  static Supplier<Reply> admit(Session session, Supplier<Reply> work) {
+  public static Supplier<Reply> admit(Session session, Supplier<Reply> work) {
     TransactionLimits limits = session.passedLimits();
     MetadataTrial trial = limits == null ? null : limits.partIfUsed(MetadataTrial.class);
     return trial == null || !trial.mayGrow ? work : () -> trial.runAdmitted(work);

@@ -7,6 +7,7 @@ import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.ClusterWideCommand;
+import io.flotilla.node.clusterwide.MetadataTrial;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.clusterwide.PeerQueries.Query;
 import io.flotilla.node.clusterwide.SharedValues;
@@ -31,6 +32,7 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -222,7 +224,8 @@ final class ConfigCommands {
       apply(session, local, shared, later);
       return;
     }
-    new ClusterWideCommand(CommandRunner.Target.NODE, any -> setPassword(context, password))
+    Supplier<Reply> work = MetadataTrial.admit(session, () -> setPassword(context, password));
+    new ClusterWideCommand(CommandRunner.Target.NODE, any -> work.get())
         .start(
             session,
             argv,

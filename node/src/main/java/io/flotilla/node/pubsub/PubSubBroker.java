@@ -107,13 +107,13 @@ public final class PubSubBroker {
 
   /** Whether subscribing to all of the command's arguments would stay within the memory limit. */
   boolean hasCapacityFor(byte[][] argv) {
-    return hasCapacityFor(List.<byte[][]>of(argv));
+    return hasCapacityFor(List.<byte[][]>of(argv), 0);
   }
 
-  /** The same for several commands together. */
-  synchronized boolean hasCapacityFor(List<byte[][]> commands) {
-    long more = 0;
-    long moreHeap = 0;
+  /** The same for several commands together, after subscriptions of this size have ended. */
+  synchronized boolean hasCapacityFor(List<byte[][]> commands, long freedBytes) {
+    long more = -freedBytes;
+    long moreHeap = -2 * freedBytes;
     for (byte[][] argv : commands) {
       for (int i = 1; i < argv.length; i++) {
         more += OVERHEAD_BYTES + argv[i].length;

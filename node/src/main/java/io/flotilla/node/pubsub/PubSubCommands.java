@@ -135,7 +135,10 @@ public final class PubSubCommands implements CommandFeature {
       bindings
           .run(topic.subscribed(), subscribe)
           .inEntry(topic.subscribed(), subscribe)
-          .beforeExec(topic.subscribed(), subscribe);
+          .beforeExec(topic.subscribed(), subscribe)
+          .beforeExec(
+              topic.unsubscribed(),
+              (session, queued, limits) -> subscribe.creditUnsubscribe(session, limits));
     }
     bindings
         .run("unsubscribe", new UnsubscribeCommand(broker, plain, Topic.CHANNEL))

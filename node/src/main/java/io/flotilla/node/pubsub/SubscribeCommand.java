@@ -50,19 +50,36 @@ final class SubscribeCommand implements CommandRunner, EntryCommand, LimitCheck 
     replyInExec(session, subscribe(session, queued).iterator(), later);
   }
 
-  /** The subscriptions of one transaction, which must fit together. */
+  /** The subscriptions of one transaction since it last unsubscribed, which must fit together. */
   private final class Queued implements TransactionLimits.Part {
     private final List<byte[][]> commands = new ArrayList<>();
+    private long freedBytes;
+    private boolean hasFit = true;
+
+    boolean fits() {
+      return hasFit && (commands.isEmpty() || broker.hasCapacityFor(commands, freedBytes));
+    }
 
     @Override
     public void finish(Consumer<Reply> callback) {
-      callback.accept(broker.hasCapacityFor(commands) ? Reply.OK : TOO_MANY);
+      callback.accept(fits() ? Reply.OK : TOO_MANY);
     }
   }
 
   @Override
   public void check(Session session, ClientRequest queued, TransactionLimits transaction) {
     transaction.part(Queued.class, Queued::new).commands.add(queued.arguments());
+  }
+
+  /**
+   * Assumes that a queued command ends all subscriptions, so that nothing which fits is refused.
+   */
+  void creditUnsubscribe(Session session, TransactionLimits transaction) {
+    Queued queued = transaction.part(Queued.class, Queued::new);
+    queued.hasFit = queued.fits();
+    queued.commands.clear();
+    Subscriber subscriber = session.featureIfUsed(Subscriber.class);
+    queued.freedBytes = subscriber == null ? 0 : subscriber.heldBytes();
   }
 
   @Override

@@ -24,6 +24,7 @@ import io.flotilla.search.schema.IndexDefinition;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.AclCategory;
+import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandGroup;
@@ -148,24 +149,26 @@ final class IndexCommands {
         .run("ft.del", runner(this::deleteDocument))
         .run("ft._list", runner(this::list))
         .flushListener(this::dropAll)
-        .beforeExec("flushall", (session, queued, limits) -> dropAllInTrial(session, limits))
-        .beforeExec(
-            "flushdb",
-            (session, queued, limits) -> {
-              if (limits.database() == Databases.FIRST) {
-                dropAllInTrial(session, limits);
-              }
-            });
+        .beforeExec("flushall", this::dropAllInTrial)
+        .beforeExec("flushdb", this::dropAllInTrial);
   }
 
   private CommandRunner runner(Function<Call, Reply> work) {
     return new MetadataCommand(cluster, withCall(work));
   }
 
-  private static MetadataCommand.Change withCall(Function<Call, Reply> work) {
+  /** A trial has all permissions, because a queued AUTH may change the user. */
+  private MetadataCommand.Change withCall(Function<Call, Reply> work) {
     return (session, request, database) -> {
       Permissions permissions = session.context().registry().authenticator().permissions(session);
-      return target -> work.apply(new Call(session, request, permissions, database, target));
+      return target ->
+          work.apply(
+              new Call(
+                  session,
+                  request,
+                  target.equals(cluster) ? permissions : Permissions.ALL,
+                  database,
+                  target));
     };
   }
 
@@ -283,7 +286,14 @@ final class IndexCommands {
     }
   }
 
-  private void dropAllInTrial(Session session, TransactionLimits limits) {
+  private void dropAllInTrial(Session session, ClientRequest flush, TransactionLimits limits) {
+    Arguments arguments = new Arguments(flush.arguments());
+    boolean isValid =
+        arguments.count() == 1
+            || (arguments.count() == 2 && (arguments.is(1, "SYNC") || arguments.is(1, "ASYNC")));
+    if (!isValid || (arguments.is(0, "FLUSHDB") && limits.database() != Databases.FIRST)) {
+      return;
+    }
     MetadataTrial.of(session, limits, cluster)
         .addDeletion(copy -> {
           change(copy, set -> set.retainNames(List.of()));

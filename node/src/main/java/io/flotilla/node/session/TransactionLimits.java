@@ -38,15 +38,18 @@ public final class TransactionLimits {
   /**
    * Starts the checks, or returns null if there are none. A single command needs none, because it
    * has no effect if it fails. The session is rechecked when they are no longer pending.
+   *
+   * <p>Commands that the ACL will deny are checked too, or the result would reveal whether a queued
+   * AUTH is valid.
    */
   static @Nullable TransactionLimits start(
-      Session session, ClientRequest exec, List<ClientRequest> commands, TransactionAccess access) {
+      Session session, ClientRequest exec, List<ClientRequest> commands) {
     if (commands.size() < 2 || !hasCheck(commands)) {
       return null;
     }
     TransactionLimits limits = new TransactionLimits(exec.database());
     for (int i = 0; i < commands.size() && limits.rejection == null; i++) {
-      if (access.rejection(i) == null) {
+      if (commands.get(i).errorInExec() == null) {
         limits.check(session, commands.get(i));
       }
     }

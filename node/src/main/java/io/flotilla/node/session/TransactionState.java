@@ -400,14 +400,8 @@ final class TransactionState {
       session.dispatcher().reject(request, RedisErrors.execAbort(outOfOrder));
       return;
     }
-    TransactionAccess access =
-        context
-            .registry()
-            .authenticator()
-            .checkTransaction(session, commands)
-            .withErrorsOf(commands);
     if (limits == null) {
-      limits = TransactionLimits.start(session, request, commands, access);
+      limits = TransactionLimits.start(session, request, commands);
     }
     Reply.Error exceeded = limits == null ? null : limits.rejection();
     if (exceeded != null) {
@@ -415,7 +409,9 @@ final class TransactionState {
     } else if (limits != null && limits.isPending()) {
       session.dispatcher().hold(request, Reason.LIMIT_CHECKS);
     } else {
-      session.shards().routeTransaction(request, commands, access);
+      TransactionAccess access =
+          context.registry().authenticator().checkTransaction(session, commands);
+      session.shards().routeTransaction(request, commands, access.withErrorsOf(commands));
     }
   }
 

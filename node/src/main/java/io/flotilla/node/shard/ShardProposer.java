@@ -599,7 +599,7 @@ final class ShardProposer {
           && request.hasNestedCommands()) {
         request.lackedCount = true;
         request.mayNeedReplies = true;
-        shard.events.subscriberCounter.distrustSources();
+        shard.events.subscriberCounter.onCountLacked(request.unpackedItem());
       }
       if (!request.needsLog() && behind.contains(request.strand())) {
         replies[position] = Reply.DEFERRED; // It ran before an earlier request of its connection.

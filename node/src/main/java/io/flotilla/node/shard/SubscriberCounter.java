@@ -111,9 +111,11 @@ final class SubscriberCounter {
     return namesPubSub(examine(scriptsOf(List.of(item))));
   }
 
-  /** Records that a script has lacked a count, perhaps because it computes its command's name. */
-  void distrustSources() {
-    distrustedBatches.set(DISTRUSTED_BATCHES);
+  /** Distrusts all sources for a while if this item has computed the name of its command. */
+  void onCountLacked(BatchItem item) {
+    if (!mayCount(item)) {
+      distrustedBatches.set(DISTRUSTED_BATCHES);
+    }
   }
 
   private boolean namesPubSub(List<Script> scripts) {

@@ -100,6 +100,7 @@ final class TrackingClient implements SessionFeature {
   /** The prefixes that a transaction adds, which must fit together. */
   private final class QueuedPrefixes implements TransactionLimits.Part {
     private final List<TrackingOptions> added = new ArrayList<>();
+    private @Nullable TrackingOptions removed;
     private int count;
 
     QueuedPrefixes() {
@@ -111,6 +112,7 @@ final class TrackingClient implements SessionFeature {
       TrackingOptions given = TrackingOptions.parse(argv, id -> true);
       if (new Arguments(argv).is(2, "OFF")) {
         added.clear();
+        removed = options;
         count = 0;
       } else if (given.broadcast()) {
         added.add(given);
@@ -121,7 +123,7 @@ final class TrackingClient implements SessionFeature {
 
     @Override
     public void finish(Consumer<Reply> callback) {
-      callback.accept(table.hasCapacityFor(added) ? Reply.OK : TOO_MANY_PREFIXES);
+      callback.accept(table.hasCapacityFor(added, removed) ? Reply.OK : TOO_MANY_PREFIXES);
     }
   }
 

@@ -16,6 +16,7 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Records which clients of this node cache which keys, and which have registered key prefixes.
@@ -126,9 +127,13 @@ public final class TrackingTable implements ClientTrackingListener {
     return true;
   }
 
-  /** Whether the prefixes of these options fit beside those that are registered. */
-  synchronized boolean hasCapacityFor(List<TrackingOptions> added) {
-    return hasCapacityFor(added.stream().mapToLong(TrackingTable::bytes).sum());
+  /**
+   * Whether the prefixes of these options fit beside those registered, without the removed ones.
+   */
+  synchronized boolean hasCapacityFor(
+      List<TrackingOptions> added, @Nullable TrackingOptions removed) {
+    long freedBytes = removed == null ? 0 : bytes(removed);
+    return hasCapacityFor(added.stream().mapToLong(TrackingTable::bytes).sum() - freedBytes);
   }
 
   private boolean hasCapacityFor(long more) {

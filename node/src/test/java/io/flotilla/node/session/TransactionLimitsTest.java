@@ -133,6 +133,39 @@ final class TransactionLimitsTest {
   }
 
   @Test
+  void flushThatFailsMakesNoRoom() {
+    node.cluster.pool.resize(12 << 20);
+    String schema = " SCHEMA " + each(256, "# TAG");
+    int indexes = 0;
+    while (client.call("FT.CREATE i" + indexes + schema).equals("OK")) {
+      indexes++;
+    }
+
+    assertThat(exec(List.of("FLUSHALL bogus", "FT.CREATE more" + schema)))
+        .startsWith(ABORT + "OOM");
+    assertThat(exec(List.of("FLUSHALL", "FT.CREATE more" + schema))).isEqualTo("[1, OK, OK, 1]");
+  }
+
+  @Test
+  void endedSubscriptionsMakeRoom() {
+    String name = "c".repeat(600_000);
+    client.call("HELLO 3");
+    client.call("SUBSCRIBE 1" + name);
+
+    assertThat(exec(List.of("UNSUBSCRIBE", "SUBSCRIBE 2" + name))).doesNotContain("error");
+  }
+
+  @Test
+  void abortDoesNotRevealWhetherAPasswordIsValid() {
+    client.expect("ACL SETUSER other on >secret", "OK");
+    String setName = "CLIENT SETNAME " + "n".repeat(5000);
+
+    assertThat(exec(List.of("AUTH other secret", setName)))
+        .startsWith(ABORT)
+        .isEqualTo(exec(List.of("AUTH other wrong", setName)));
+  }
+
+  @Test
   void errorsThatRedisAlsoReturnsStayInTheArray() {
     assertThat(exec(List.of(load(0, ""), load(0, ""), "ACL SETUSER u bad", "CLIENT SETNAME \1")))
         .startsWith("[1, \"l0\", (error) ERR Library 'l0' already exists, (error) ERR Error in ACL")

@@ -80,7 +80,9 @@ final class ScriptPubSub {
       if (usesCount
           && call.context().featureLevel() >= FeatureLevel.WHOLE_REQUESTS
           && !listsReceivers(kind, channel)) {
-        return executor.localValues().uncounted(RECEIVERS_NOT_COUNTED);
+        Reply error = executor.localValues().uncounted(RECEIVERS_NOT_COUNTED);
+        executor.undoable().stop(RECEIVERS_NOT_COUNTED); // Or pcall would lose the message.
+        return error;
       }
       long listed = logged().of(kind).subscribers().getOrDefault(Ascii.text(channel), 0);
       receivers = Reply.integer(inShard ? listed : listed + patternSubscribers(channel));

@@ -381,6 +381,8 @@ public final class ShardStateMachine {
       if (items.get(i) instanceof BatchItem.Chunked chunked) {
         state.chunkedCommands.remove(chunked.chunkedId());
       }
+      boolean followsDeferral =
+          executor.isExhausted() && replies[lastLoggedPosition] instanceof Reply.Deferred;
       executor.localValues().setChunked(items.get(i) instanceof BatchItem.Chunked);
       executor.observer().itemStarted(i);
       databases.accessStats().counting(executor.observer().usesKeys(i));
@@ -393,7 +395,9 @@ public final class ShardStateMachine {
             runLogged(item, Scope.CLUSTER, /* keepsReply= */ false, 0, upcoming[offset], logged++);
       }
       newWaiters += replies[i] instanceof Reply.Waits ? 1 : 0;
-      lastLoggedPosition = item instanceof BatchItem.LocalRead ? lastLoggedPosition : i;
+      if (!(item instanceof BatchItem.LocalRead || followsDeferral)) {
+        lastLoggedPosition = i;
+      }
       executor.observer().itemEnded(i, replies[i]);
       serveAfter(item);
       listener.itemCompleted();

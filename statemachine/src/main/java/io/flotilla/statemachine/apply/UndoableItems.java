@@ -44,6 +44,8 @@ final class UndoableItems {
   /** Whether a limit stops the running item as a whole. */
   private boolean stopsWhole;
 
+  private boolean isTransaction;
+
   UndoableItems(CommandExecutor executor, Supplier<ShardState> state) {
     this.executor = executor;
     this.state = state;
@@ -59,6 +61,7 @@ final class UndoableItems {
     if (command == null || !command.runsScript()) {
       return executor.call(command, single);
     }
+    isTransaction = false;
     return run(
         executor.redirection().isPossible(),
         () -> {
@@ -74,6 +77,7 @@ final class UndoableItems {
     if (isOneBulkLoad(transaction.commands())) {
       return executor.call(transaction);
     }
+    isTransaction = true;
     boolean mayRedirect =
         executor.redirection().isPossible()
             && transaction.commands().stream().anyMatch(this::runsScript);
@@ -127,6 +131,13 @@ final class UndoableItems {
 
   boolean stopsWhole() {
     return stopsWhole;
+  }
+
+  /** Stops the item with this error of a limit, if it can be undone. */
+  void stop(Reply.Error error) {
+    if (stopsWhole) {
+      throw new Undo(isTransaction ? RedisErrors.execAbort(error) : error);
+    }
   }
 
   /** Stops the item if one of its own commands has failed at a limit. */
