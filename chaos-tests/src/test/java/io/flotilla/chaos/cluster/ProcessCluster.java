@@ -299,12 +299,6 @@ public final class ProcessCluster implements AutoCloseable {
     assertThat(verify.output()).contains("agree");
   }
 
-  /** Returns the tail of a node's log. */
-  public String logTail(int node) {
-    List<String> lines = cluster.log(node).lines().toList();
-    return String.join("\n", lines.subList(Math.max(0, lines.size() - LOG_LINES), lines.size()));
-  }
-
   public String log(int node) {
     return cluster.log(node);
   }
@@ -341,7 +335,9 @@ public final class ProcessCluster implements AutoCloseable {
     cluster.close();
     if (failed) {
       for (int node = 0; node < nodes; node++) {
-        System.out.printf("---- %s, log tail%n%s%n", nameOf(node), logTail(node));
+        System.out.printf(
+            "---- %s, log tail%n%s%n",
+            nameOf(node), String.join("\n", cluster.logTail(node, LOG_LINES)));
       }
       System.out.println("---- kept: " + directory());
     }

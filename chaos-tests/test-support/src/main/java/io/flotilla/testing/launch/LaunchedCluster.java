@@ -118,6 +118,12 @@ public abstract sealed class LaunchedCluster implements AutoCloseable
     return Launcher.read(home(node).resolve("node.log"));
   }
 
+  /** Returns the last lines of a node's log. */
+  public final List<String> logTail(int node, int maxLines) {
+    List<String> lines = log(node).lines().toList();
+    return lines.subList(Math.max(0, lines.size() - maxLines), lines.size());
+  }
+
   /** Runs a command of the CLI in the cluster's directory. */
   public final Launcher.Result run(String... arguments) {
     return Launcher.run(command(arguments), timeout.plus(Launcher.TIMEOUT));

@@ -85,8 +85,7 @@ public final class UpCluster extends LaunchedCluster {
   private String logTails() {
     StringBuilder tails = new StringBuilder();
     for (int node = 0; node < nodes(); node++) {
-      List<String> lines = log(node).lines().toList();
-      for (String line : lines.subList(Math.max(0, lines.size() - TAIL_LINES), lines.size())) {
+      for (String line : logTail(node, TAIL_LINES)) {
         tails.append('\n').append(nameOf(node)).append(": ").append(line);
       }
     }
