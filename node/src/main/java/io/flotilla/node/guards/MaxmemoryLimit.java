@@ -129,13 +129,12 @@ public final class MaxmemoryLimit implements ShardMemoryQuotas {
   private long maxCacheBytes(Layout layout, NodeId node) {
     int shards = layout.on(node).size();
     HeapCapacity capacity = capacityOf(node);
-    long usedBytes = usedBytes();
     long nodeRegionBytes = regionBytes.applyAsLong(node);
     long heapBytes = total(size -> size.heapBytes(nodeRegionBytes));
     // An almost empty replica says little about the keys to come.
     return heapBytes <= capacity.cacheBytes(shards)
         ? capacity.cacheBytes(shards)
-        : capacity.cacheBytes(shards, (double) usedBytes / heapBytes);
+        : capacity.cacheBytes(shards, (double) usedBytes() / heapBytes);
   }
 
   /** Returns the capacity of this node's heap. */

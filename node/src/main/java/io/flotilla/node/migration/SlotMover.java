@@ -27,6 +27,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.UUID;
 import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -169,14 +170,49 @@ final class SlotMover {
     MoveSlots request = operation.getMoveSlots();
     boolean smallBatches = request.getFreezeFirst() || brokenExports >= LIVE_ATTEMPTS;
     SlotSet slots =
-        partThatFits(
-            operation,
-            source.read(moves ->
-                moves.batchOf(candidates, smallBatches ? SMALL_BATCH_BYTES : BATCH_BYTES)));
-    if (slots.isEmpty()) {
-      return;
+        source.read(
+            moves -> moves.batchOf(candidates, smallBatches ? SMALL_BATCH_BYTES : BATCH_BYTES));
+    if (!slots.isEmpty()) {
+      movePartThatFits(operation, slots, smallBatches);
     }
+  }
+
+  /** Halves a batch until it fits. If not even one slot does, fails the operation. */
+  private void movePartThatFits(Operation operation, SlotSet slots, boolean smallBatches) {
     long bytes = source.read(moves -> moves.bytesOf(slots));
+    String failure = capacityFailure(operation, slots, bytes);
+    if (failure == null) {
+      begin(operation, slots, smallBatches && bytes <= SMALL_BATCH_BYTES);
+    } else if (slots.size() > 1) {
+      movePartThatFits(operation, SlotSet.of(slots.stream().limit(slots.size() / 2)), smallBatches);
+    } else {
+      rpc.change(
+          MetadataEntry.newBuilder()
+              .setStopOperation(
+                  StopOperation.newBuilder()
+                      .setNumber(operation.getNumber())
+                      .setNowMillis(source.nowMillis())
+                      .setFailure(failure))
+              .build());
+    }
+  }
+
+  /** Returns why the destination cannot take the slots, or null if it can. */
+  private @Nullable String capacityFailure(Operation operation, SlotSet slots, long bytes) {
+    uncheckedBytes += bytes;
+    if (uncheckedBytes > SMALL_BATCH_BYTES) {
+      try {
+        new CapacityCheck(rpc, shard(operation.getMoveSlots().getToShard()), slots).checkBatch();
+        uncheckedBytes = 0;
+      } catch (MoveException e) {
+        return String.valueOf(e.getMessage());
+      }
+    }
+    return null;
+  }
+
+  private void begin(Operation operation, SlotSet slots, boolean isSmall) {
+    MoveSlots request = operation.getMoveSlots();
     String id = UUID.randomUUID().toString();
     rpc.change(
         MetadataEntry.newBuilder()
@@ -190,34 +226,7 @@ final class SlotMover {
             .build());
     Optional<Migration> batch = ownBatch().filter(each -> each.getId().equals(id));
     if (batch.isPresent()) {
-      attempt(
-          batch.get(), request.getFreezeFirst() || (smallBatches && bytes <= SMALL_BATCH_BYTES));
-    }
-  }
-
-  /** Halves a batch until it fits. If not even one slot does, fails the operation. */
-  private SlotSet partThatFits(Operation operation, SlotSet slots) {
-    uncheckedBytes += source.read(moves -> moves.bytesOf(slots));
-    if (uncheckedBytes <= SMALL_BATCH_BYTES) {
-      return slots;
-    }
-    try {
-      new CapacityCheck(rpc, shard(operation.getMoveSlots().getToShard()), slots).checkBatch();
-      uncheckedBytes = 0;
-      return slots;
-    } catch (MoveException e) {
-      if (slots.size() > 1) {
-        return partThatFits(operation, SlotSet.of(slots.stream().limit(slots.size() / 2)));
-      }
-      rpc.change(
-          MetadataEntry.newBuilder()
-              .setStopOperation(
-                  StopOperation.newBuilder()
-                      .setNumber(operation.getNumber())
-                      .setNowMillis(source.nowMillis())
-                      .setFailure(String.valueOf(e.getMessage())))
-              .build());
-      return SlotSet.NONE;
+      attempt(batch.get(), request.getFreezeFirst() || isSmall);
     }
   }
 

@@ -611,12 +611,11 @@ public final class RaftHost implements AutoCloseable {
 
   /** Deletes the files that this state of the disk does not allow. Call periodically; may block. */
   public void setDiskSpace(DiskSpace space) {
+    Reporter reporter = new Reporter();
     for (Replica replica : replicas()) {
       replica.setDiskSpace(space);
-      if (space != DiskSpace.AMPLE
-          && replica.retainsForFollowers()
-          && new Reporter().purge(replica)) {
-        new Reporter().deleteObsolete(replica);
+      if (space != DiskSpace.AMPLE && replica.retainsForFollowers() && reporter.purge(replica)) {
+        reporter.deleteObsolete(replica);
       }
     }
   }
