@@ -1,5 +1,6 @@
 package io.flotilla.chaos.faults;
 
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -13,6 +14,7 @@ import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.net.InetAddress;
 import java.net.InetSocketAddress;
+import java.net.Socket;
 import java.nio.ByteBuffer;
 import java.nio.channels.SocketChannel;
 import java.nio.file.Files;
@@ -27,6 +29,7 @@ import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledOnOs;
 import org.junit.jupiter.api.condition.OS;
 import org.junit.jupiter.api.io.TempDir;
@@ -85,6 +88,26 @@ final class OpenFilesTest {
       disconnect();
       await().ignoreExceptions().until(() -> ping(cluster), "+PONG"::equals);
       assertThat(cluster.log(0)).doesNotContain("Too many open files");
+    }
+  }
+
+  @Test
+  void idleKeepAliveConnectionsLeaveRoomForHealthChecks() throws IOException {
+    try (NodeByNodeCluster cluster = new NodeByNodeCluster(directory, 1)) {
+      start(cluster, "links");
+      InetSocketAddress address =
+          new InetSocketAddress(InetAddress.getLoopbackAddress(), cluster.port(0, Listener.HTTP));
+      for (int i = 0; i < MAX_FILES / 2; i++) {
+        SocketChannel channel = SocketChannel.open(address);
+        idle.add(channel);
+        Socket socket = channel.socket();
+        socket.setSoTimeout((int) TestTimeouts.WAIT.toMillis());
+        socket.getOutputStream().write("GET /health/live HTTP/1.1\r\n\r\n".getBytes(US_ASCII));
+
+        assertThat(new String(socket.getInputStream().readNBytes(12), US_ASCII))
+            .as("the response after %d connections", i)
+            .isEqualTo("HTTP/1.1 200");
+      }
     }
   }
 

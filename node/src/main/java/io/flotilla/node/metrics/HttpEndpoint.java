@@ -36,8 +36,14 @@ public final class HttpEndpoint implements AutoCloseable {
    */
   public static final int MIN_CONNECTIONS = HttpThreads.MAX_RUNNING + 16;
 
+  /** The JDK's default. An idle connection keeps its buffers. */
+  private static final int MAX_IDLE_CONNECTIONS = 200;
+
   /** The time to send a request. It excludes the wait for the response, as in a long poll. */
   private static final int MAX_REQUEST_SECONDS = 5;
+
+  /** How often the JDK closes the connections that have sent nothing in that time. */
+  private static final int IDLE_CHECK_MILLIS = 1000;
 
   private final HttpServer server;
   private final HttpThreads threads = new HttpThreads();
@@ -51,6 +57,10 @@ public final class HttpEndpoint implements AutoCloseable {
   /** Limits the connections of every endpoint in this process. Call before the first is created. */
   public static void limitConnections(int max) {
     System.setProperty("jdk.httpserver.maxConnections", Integer.toString(max));
+    // Beyond this, the JDK closes a connection after its response. Threads can hold the others.
+    int maxIdle = Math.min(MAX_IDLE_CONNECTIONS, (max - HttpThreads.MAX_RUNNING) / 2);
+    System.setProperty("sun.net.httpserver.maxIdleConnections", Integer.toString(maxIdle));
+    System.setProperty("sun.net.httpserver.clockTick", Integer.toString(IDLE_CHECK_MILLIS));
     System.setProperty("sun.net.httpserver.maxReqTime", Integer.toString(MAX_REQUEST_SECONDS));
   }
 
