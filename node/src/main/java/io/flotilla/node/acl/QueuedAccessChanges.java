@@ -1,10 +1,12 @@
 package io.flotilla.node.acl;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.HelloArguments;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.CommandException;
+import io.flotilla.statemachine.metadata.MetadataLimits;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -28,13 +30,19 @@ final class QueuedAccessChanges {
   private final Map<String, AclUser> stored;
   private final ClusterUsers cluster;
   private final String nodePassword;
-  private final Map<String, AclUser> edited = new HashMap<>();
+
+  /** The stored forms of the edited users. Parsed rules can take 40 times as much. */
+  private final Map<String, ByteString> edited = new HashMap<>();
+
   private final Set<String> deleted = new HashSet<>();
 
   /** Rules by user, applied on demand, because most users never matter to the transaction. */
   private final Map<String, List<List<String>>> pendingRules = new HashMap<>();
 
   private String name;
+
+  /** The session's user, or null if it has not been looked up since it changed. */
+  private @Nullable AclUser current;
 
   /** Whether the session's user was deleted; a new user with the same name does not replace it. */
   private boolean orphaned;
@@ -59,14 +67,20 @@ final class QueuedAccessChanges {
 
   /** The session's permissions after the commands added so far. */
   Permissions permissions() {
-    AclUser user = orphaned ? null : user(name);
-    return (user == null ? AclUser.newUser(name) : user).permissions();
+    if (current == null) {
+      AclUser user = orphaned ? null : user(name);
+      current = user == null ? AclUser.newUser(name) : user;
+    }
+    return current.permissions();
   }
 
   /** Adds the effect of a command that is going to run. */
   void add(ClientRequest request) {
-    byte[][] argv = request.arguments();
-    switch (request.entry().command().fullName()) {
+    add(request.entry().command().fullName(), request.arguments());
+  }
+
+  void add(String fullName, byte[][] argv) {
+    switch (fullName) {
       case "auth" -> auth(argv);
       case "hello" -> hello(argv);
       case "acl|setuser" -> addRules(Ascii.text(argv[2]), texts(argv, 3));
@@ -109,6 +123,7 @@ final class QueuedAccessChanges {
     AclUser user = user(as);
     if (user != null && user.withNodePassword(nodePassword).acceptsPassword(password)) {
       name = as;
+      current = user;
       orphaned = false;
     }
   }
@@ -124,6 +139,7 @@ final class QueuedAccessChanges {
 
   private void addRules(String user, List<String> rules) {
     pendingRules.computeIfAbsent(user, any -> new ArrayList<>()).add(rules);
+    current = user.equals(name) ? null : current;
   }
 
   private void delete(List<String> names) {
@@ -135,18 +151,24 @@ final class QueuedAccessChanges {
       edited.remove(each);
       pendingRules.remove(each);
       orphaned |= each.equals(name);
+      current = orphaned ? null : current;
     }
   }
 
   private @Nullable AclUser user(String named) {
-    AclUser user = edited.get(named);
+    ByteString form = edited.get(named);
+    AclUser user = form == null ? null : AclUser.parse(form);
     if (user == null && !deleted.contains(named)) {
       user = stored.get(named);
     }
     for (List<String> rules : pendingRules.getOrDefault(named, List.of())) {
       try {
-        user = cluster.edit(user == null ? AclUser.newUser(named) : user, rules);
-        edited.put(named, user);
+        AclUser changed = cluster.edit(user == null ? AclUser.newUser(named) : user, rules);
+        form = changed.serialize();
+        if (form.size() <= MetadataLimits.MAX_VALUE_BYTES) { // The metadata rejects a longer one.
+          user = changed;
+          edited.put(named, form);
+        }
       } catch (CommandException invalid) {
         // The command fails in the same way when it runs.
       }
