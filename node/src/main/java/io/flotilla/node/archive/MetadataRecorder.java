@@ -1,5 +1,7 @@
 package io.flotilla.node.archive;
 
+import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.Reservation;
 import io.flotilla.proto.archive.MetadataRecord;
 import io.flotilla.proto.archiving.CoordinatorProgress;
 import io.flotilla.proto.metadata.MetadataState;
@@ -20,8 +22,14 @@ import org.jspecify.annotations.Nullable;
  * between, so that a recovery can tell. Thread-safe.
  */
 final class MetadataRecorder {
-  /** Beyond this, each change replaces the previous one. */
+  /** Beyond this, or without memory, each change replaces the previous one. */
   static final int MAX_PENDING = 16;
+
+  /** The record that is being uploaded and the latest one are kept even without memory. */
+  private static final int MIN_PENDING = 2;
+
+  /** The heap of a record's objects for each encoded byte, if it shares none of them. */
+  private static final long HEAP_FACTOR = 3;
 
   private static final Duration MAX_BACKOFF = Duration.ofSeconds(5);
 
@@ -30,6 +38,8 @@ final class MetadataRecorder {
   private final ArchiveContext context;
   private final RetriedTask task;
   private final Deque<MetadataRecord> pending = new ArrayDeque<>();
+  private final Reservation memory;
+  private boolean isCanceled;
   private MetadataState observed = MetadataState.getDefaultInstance();
   private OptionalLong queuedVersion = OptionalLong.empty();
 
@@ -37,6 +47,7 @@ final class MetadataRecorder {
     this.guard = guard;
     this.writer = guard.writer();
     this.context = context;
+    this.memory = writer.pool().open(MemoryUse.SNAPSHOTS);
     this.task = new RetriedTask("upload the metadata", executor, MAX_BACKOFF, context);
   }
 
@@ -52,16 +63,30 @@ final class MetadataRecorder {
         && !relevant(state).equals(relevant(observed))) {
       MetadataRecord.Builder record =
           MetadataRecord.newBuilder().setTimeMillis(context.nowMillis()).setMetadata(state);
-      if (pending.size() == MAX_PENDING) {
+      if (!hasRoomFor(state)) {
         pending.removeLast();
       } else {
         queuedVersion.ifPresent(record::setPreviousVersion);
       }
       pending.addLast(record.build());
+      countPending();
       queuedVersion = OptionalLong.of(state.getVersion());
     }
     observed = state;
     return !pending.isEmpty();
+  }
+
+  /** An outage can last, so the records leave snapshots as much memory as they take. */
+  private boolean hasRoomFor(MetadataState state) {
+    long freeBytes = writer.pool().remainingBytes(MemoryUse.SNAPSHOTS);
+    return pending.size() < MIN_PENDING
+        || (pending.size() < MAX_PENDING
+            && memory.bytes() + 2 * HEAP_FACTOR * state.getSerializedSize() <= freeBytes);
+  }
+
+  private void countPending() {
+    long bytes = pending.stream().mapToLong(MetadataRecord::getSerializedSize).sum();
+    memory.set(isCanceled ? 0 : HEAP_FACTOR * bytes);
   }
 
   private static List<?> relevant(MetadataState state) {
@@ -85,6 +110,7 @@ final class MetadataRecorder {
           next.toByteArray());
       synchronized (this) {
         pending.removeFirst();
+        countPending();
       }
     }
   }
@@ -105,5 +131,9 @@ final class MetadataRecorder {
 
   void cancel() {
     task.cancel();
+    synchronized (this) {
+      isCanceled = true;
+      countPending();
+    }
   }
 }
