@@ -63,6 +63,15 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   /** Interval between progress reports. */
   private static final Duration PROGRESS_INTERVAL = Duration.ofMillis(500);
 
+  /**
+   * The backups, bases and abandoned attempts that may pin one replica's snapshots at once. Each
+   * can keep the shard's size on disk.
+   */
+  static final int MAX_PER_REPLICA = 4;
+
+  /** The effects that need no reservation, so that a full heap can be backed up. */
+  private static final long UNRESERVED_EFFECT_BYTES = 64 << 10;
+
   private record SnapshotKey(GroupId group, long snapshotId) {}
 
   /** A snapshot and the time of its last use. */
@@ -72,12 +81,18 @@ public final class LocalBackupSnapshots implements AutoCloseable {
     volatile long lastUsedNanos = System.nanoTime();
     volatile int readers;
 
+    // Guarded by this.
+    long effectBytes;
+    long reservedBytes;
+    boolean isReleased;
+
     TrackedSnapshot(ScheduledSnapshot scheduled) {
       this.scheduled = scheduled;
     }
   }
 
   private final Map<SnapshotKey, TrackedSnapshot> snapshots = new ConcurrentHashMap<>();
+  private final LongPredicate heap;
   private final BackupMemory memory;
 
   /**
@@ -86,18 +101,34 @@ public final class LocalBackupSnapshots implements AutoCloseable {
    * @param heap reserves bytes and returns whether they fit; a negative amount releases them
    */
   public LocalBackupSnapshots(LongPredicate heap) {
+    this.heap = heap;
     this.memory = new BackupMemory(heap);
   }
 
   /** Registers a scheduled snapshot under the given ID. */
   public void add(GroupId group, long snapshotId, ScheduledSnapshot scheduled) throws IOException {
-    snapshots.put(new SnapshotKey(group, snapshotId), new TrackedSnapshot(scheduled));
+    track(new SnapshotKey(group, snapshotId), new TrackedSnapshot(scheduled));
     try {
       await(scheduled.scheduled(), START_TIMEOUT);
     } catch (IOException e) {
       release(group, snapshotId);
       throw e;
     }
+  }
+
+  private synchronized void track(SnapshotKey key, TrackedSnapshot tracked) throws IOException {
+    release(key.group, key.snapshotId);
+    long pinned = snapshots.keySet().stream().filter(each -> each.group.equals(key.group)).count();
+    if (pinned >= MAX_PER_REPLICA) {
+      discard(key.group, tracked);
+      throw new IOException(
+          "this node's replica already keeps snapshots for "
+              + pinned
+              + " backups: wait until one has ended, or for "
+              + IDLE_TIMEOUT.toMinutes()
+              + " minutes after one was abandoned");
+    }
+    snapshots.put(key, tracked);
   }
 
   /**
@@ -149,7 +180,33 @@ public final class LocalBackupSnapshots implements AutoCloseable {
 
   /** Keeps effects, to replay them on the snapshot's locked keys whenever it is read. */
   public void addEffects(GroupId group, long snapshotId, CutEffects effects) throws IOException {
-    tracked(group, snapshotId).effects.add(effects);
+    TrackedSnapshot tracked = tracked(group, snapshotId);
+    long bytes = 2L * effects.getSerializedSize(); // A replay copies them.
+    long reservedBytes;
+    synchronized (tracked) {
+      tracked.effectBytes += bytes;
+      reservedBytes = Math.clamp(tracked.effectBytes - UNRESERVED_EFFECT_BYTES, 0, bytes);
+    }
+    if (!heap.test(reservedBytes)) {
+      throw new IOException(
+          "the heap has no space for the writes of the transactions that were committing:"
+              + " try again, or raise -Xmx");
+    }
+    synchronized (tracked) {
+      tracked.reservedBytes += reservedBytes;
+      if (tracked.isReleased) {
+        releaseEffects(tracked);
+      }
+    }
+    tracked.effects.add(effects);
+  }
+
+  private void releaseEffects(TrackedSnapshot tracked) {
+    synchronized (tracked) {
+      boolean unused = heap.test(-tracked.reservedBytes);
+      tracked.reservedBytes = 0;
+      tracked.isReleased = true;
+    }
   }
 
   static CutCount countKeys(
@@ -420,9 +477,13 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   /** Releases a snapshot at any stage. Does nothing if it does not exist. */
   public void release(GroupId group, long snapshotId) {
     TrackedSnapshot tracked = snapshots.remove(new SnapshotKey(group, snapshotId));
-    if (tracked == null) {
-      return;
+    if (tracked != null) {
+      discard(group, tracked);
     }
+  }
+
+  private void discard(GroupId group, TrackedSnapshot tracked) {
+    releaseEffects(tracked);
     tracked.scheduled.cancel();
     tracked
         .scheduled

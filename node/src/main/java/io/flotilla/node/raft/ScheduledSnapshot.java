@@ -25,7 +25,7 @@ public final class ScheduledSnapshot {
   /**
    * @param due whether the last applied entry is the target entry; called on the replica's loop
    */
-  ScheduledSnapshot(BooleanSupplier due, long deadlineNanos) {
+  public ScheduledSnapshot(BooleanSupplier due, long deadlineNanos) {
     this.due = due;
     this.deadlineNanos = deadlineNanos;
   }
