@@ -3,6 +3,7 @@ package io.flotilla.node.acl;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataEditor;
 import io.flotilla.node.clusterwide.MetadataEditor.AttemptOutcome;
+import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.clusterwide.MultiStepChange;
 import io.flotilla.node.clusterwide.Unconfirmed;
 import io.flotilla.node.metadata.RetryBudget;
@@ -165,6 +166,7 @@ public final class ClusterUsers {
             .toList();
     Map<String, User> current = new HashMap<>();
     cluster.metadata().getUsersList().forEach(user -> current.put(user.getName(), user));
+    long freeBytes = cluster.memory().freeBytes();
     long growthBytes = 0;
     for (int i = 0; i < lines.size(); i++) {
       try {
@@ -172,7 +174,7 @@ public final class ClusterUsers {
           AclUser user = parseLine(List.of(lines.get(i).split("[ \t]+", -1)), users);
           growthBytes +=
               user.heapBytes() - heapBytes(Optional.ofNullable(current.get(user.name())));
-          cluster.memory().require(growthBytes);
+          MetadataMemory.require(growthBytes, freeBytes);
         }
       } catch (CommandException e) {
         throw new CommandException(

@@ -3,6 +3,7 @@ package io.flotilla.node.clusterwide;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.statemachine.command.CommandException;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -26,6 +27,9 @@ public final class MetadataMemory {
 
   /** Every node holds all metadata, so it may take only this fraction of the smallest heap. */
   private static final int SMALLEST_HEAP_FRACTION = 5;
+
+  /** A node's ID as a string in a set and a list, and in the copies of its stored form. */
+  private static final long RETIRED_ID_BYTES = 128 + 42 * STORED_COPIES;
 
   private final MemoryPool pool;
   private final Reservation reservation;
@@ -110,6 +114,15 @@ public final class MetadataMemory {
   /** Adds a holder. It reports its size for the applied metadata, and may block to parse that. */
   public void track(LongSupplier heapBytes) {
     holders.add(heapBytes);
+  }
+
+  /**
+   * The heap of the IDs of replaced and removed nodes. They are counted but never dropped, because
+   * a node that returns must not vote again, and never refused, because a lost node must be
+   * replaced.
+   */
+  public static long retiredIdBytes(MetadataState state) {
+    return RETIRED_ID_BYTES * state.getRetiredNodesCount();
   }
 
   /** Makes the reservation follow the applied metadata. May block. */

@@ -669,6 +669,7 @@ public final class RunningNode implements AutoCloseable {
     tasks.every(
         PeriodicTasks.IDLE_PERIOD, "saving the slots that this node has led", ledSlots::save);
     MetadataMemory metadataMemory = rpc.leaders().memory();
+    metadataMemory.track(() -> MetadataMemory.retiredIdBytes(metadata.state()));
     views.subscribe(view -> metadataMemory.markOutdated());
     nonBlocking.every(
         PeriodicTasks.IDLE_PERIOD,
