@@ -111,6 +111,20 @@ public final class MemoryForecast {
     from.forEach((source, slots) -> add(source, -slots.count(), 0));
   }
 
+  /** Like {@link #moveSlots}, for a forecast of heap bounds, on which eviction does not depend. */
+  public void moveHeapBounds(Map<Integer, Slots> from, int to, long largestSlotBytes) {
+    checkHeaps(from, to, largestSlotBytes);
+    from.forEach((source, slots) -> {
+      add(source, -slots.count(), -slots.bytes());
+      add(to, slots.count(), slots.bytes());
+    });
+  }
+
+  /** Whether a node has memory for a replica of this shard. */
+  public boolean fitsReplica(String node, int shard) {
+    return freeBytes(node, shard) >= contentOf(shard).bytes();
+  }
+
   /** Rejects a move if a node of the destination lacks memory for it. */
   void checkHeaps(Map<Integer, Slots> from, int to, long largestSlotBytes) {
     long batchBytes = Math.max(largestSlotBytes, ordinaryBatchBytes());

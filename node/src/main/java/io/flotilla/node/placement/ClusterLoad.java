@@ -19,7 +19,9 @@ final class ClusterLoad {
 
   private final Map<String, Long> freeBytes = new HashMap<>();
   private final Map<String, MemoryForecast.Report> reports = new HashMap<>();
+  private final Map<String, MemoryForecast.Report> heapReports = new HashMap<>();
   private final long[] bytes = new long[HashSlot.COUNT];
+  private final long[] heapBytes = new long[HashSlot.COUNT];
   private final double[] measured = new double[HashSlot.COUNT];
   private final double uniformWeight;
 
@@ -29,6 +31,14 @@ final class ClusterLoad {
       reports.put(
           response.getNodeId(),
           new MemoryForecast.Report(response.getRoomBytes(), response.getHeap()));
+      if (response.hasFreeHeapBytes()) {
+        heapReports.put(
+            response.getNodeId(),
+            new MemoryForecast.Report(response.getFreeHeapBytes(), response.getHeap()));
+      }
+      for (int slot = 0; slot < response.getHeapBytesCount(); slot++) {
+        heapBytes[slot] = Math.max(heapBytes[slot], response.getHeapBytes(slot));
+      }
       for (int slot = 0; slot < response.getBytesCount(); slot++) {
         bytes[slot] = Math.max(bytes[slot], response.getBytes(slot));
         measured[slot] =
@@ -58,6 +68,16 @@ final class ClusterLoad {
 
   long bytes(int slot) {
     return bytes[slot];
+  }
+
+  /** Returns the free heap of the nodes whose version reports it. */
+  Map<String, MemoryForecast.Report> heapReports() {
+    return heapReports;
+  }
+
+  /** Returns the slot's heap bound, or its counted size if no replica reports that. */
+  long heapBytes(int slot) {
+    return Math.max(heapBytes[slot], bytes[slot]);
   }
 
   /** Returns the slot's measured value; 1 if all slots measure zero. */

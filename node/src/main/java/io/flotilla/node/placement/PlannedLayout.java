@@ -24,6 +24,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.IntToLongFunction;
 import java.util.random.RandomGenerator;
 import java.util.stream.Stream;
 
@@ -37,7 +38,13 @@ final class PlannedLayout {
   private final Map<String, Long> freeBytes;
   private final int[] owners = new int[HashSlot.COUNT];
   private final List<Step> steps = new ArrayList<>();
+
+  /** By counted sizes, which maxmemory limits. */
   private final MemoryForecast memory;
+
+  /** By heap bounds, which admit each batch and each replica once the plan runs. */
+  private final MemoryForecast heap;
+
   private final Set<String> excludedFromLeading;
   private LeaderZone leaderZone;
   private int nextNumber;
@@ -55,6 +62,12 @@ final class PlannedLayout {
     leaderZone = LeaderZone.of(state);
     excludedFromLeading = leaderZone.excludedNodes(state.getShardsList());
     memory = new MemoryForecast(state, clusterLoad.reports(), this::bytes);
+    heap =
+        new MemoryForecast(
+            state,
+            clusterLoad.heapReports(),
+            shard ->
+                SlotRanges.ownedBy(shard, state).stream().mapToLong(clusterLoad::heapBytes).sum());
     nextNumber =
         1
             + Stream.concat(state.getShardsList().stream(), state.getRemovedShardsList().stream())
@@ -71,6 +84,7 @@ final class PlannedLayout {
 
   private void put(Shard shard) {
     memory.place(shard);
+    heap.place(shard);
     shards.put(shard.getNumber(), shard);
   }
 
@@ -112,7 +126,8 @@ final class PlannedLayout {
   }
 
   boolean hasCapacity(String node, Shard shard) {
-    return freeBytes.getOrDefault(node, 0L) > bytes(shard);
+    return freeBytes.getOrDefault(node, 0L) > bytes(shard)
+        && heap.fitsReplica(node, shard.getNumber());
   }
 
   List<Shard> shards() {
@@ -144,6 +159,7 @@ final class PlannedLayout {
 
   void join(Node node) {
     memory.addNode(node);
+    heap.addNode(node);
     nodes.putIfAbsent(node.getId(), node);
     leaderZone = LeaderZone.of(leaderZone.name(), nodes.values());
     add(Step.newBuilder().setJoin(node), node.getName() + " joins");
@@ -206,11 +222,14 @@ final class PlannedLayout {
 
   /** Plans a slot move, or rejects it for lack of memory. */
   void moveSlots(int to, SlotSet slots) {
-    Map<Integer, Slots> from = new HashMap<>();
-    slots.stream()
-        .forEach(
-            slot -> from.merge(owners[slot], new Slots(1, clusterLoad.bytes(slot)), Slots::plus));
-    memory.moveSlots(from, to, slots.stream().mapToLong(clusterLoad::bytes).max().orElse(0));
+    memory.moveSlots(
+        byOwner(slots, clusterLoad::bytes),
+        to,
+        slots.stream().mapToLong(clusterLoad::bytes).max().orElse(0));
+    heap.moveHeapBounds(
+        byOwner(slots, clusterLoad::heapBytes),
+        to,
+        slots.stream().mapToLong(clusterLoad::heapBytes).max().orElse(0));
     slots.stream()
         .forEach(slot -> {
           count(slot, owners[slot], -1);
@@ -227,6 +246,14 @@ final class PlannedLayout {
             + to
             + " gets "
             + (slots.size() == 1 ? "slot " + slots.first() : slots.size() + " slots"));
+  }
+
+  private Map<Integer, Slots> byOwner(SlotSet slots, IntToLongFunction size) {
+    Map<Integer, Slots> from = new HashMap<>();
+    slots.stream()
+        .forEach(
+            slot -> from.merge(owners[slot], new Slots(1, size.applyAsLong(slot)), Slots::plus));
+    return from;
   }
 
   /** Plans the preferred leaders, given by shard id; adds no step if nothing changes. */

@@ -118,9 +118,14 @@ final class LocalMigrationHandler implements MigrationHandler {
         SurveyResponse.newBuilder()
             .setNodeId(self.getId())
             .setRoomBytes(freeBytes())
+            .setFreeHeapBytes(memory.dataLimit().freeHeapBytes())
             .setHeap(heapLimits());
     List<Long> zeros = Collections.nCopies(HashSlot.COUNT, 0L);
-    survey.addAllKeys(zeros).addAllBytes(zeros).addAllCommands(load ? slotLoad.measure() : zeros);
+    survey
+        .addAllKeys(zeros)
+        .addAllBytes(zeros)
+        .addAllHeapBytes(zeros)
+        .addAllCommands(load ? slotLoad.measure() : zeros);
     ClusterMember member = state.member();
     for (ShardReplica shard : member == null ? List.<ShardReplica>of() : member.shards().shards()) {
       var unused =
@@ -130,7 +135,9 @@ final class LocalMigrationHandler implements MigrationHandler {
                     .forEach(slot ->
                         survey
                             .setKeys(slot, machine.keysInSlot(slot))
-                            .setBytes(slot, machine.moves().bytesOf(slot)));
+                            .setBytes(slot, machine.moves().bytesOf(slot))
+                            .setHeapBytes(
+                                slot, memory.largestHeapBytes(machine.moves().heapBoundOf(slot))));
                 return survey;
               }),
               timeout);

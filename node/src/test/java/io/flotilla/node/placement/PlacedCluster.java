@@ -68,6 +68,9 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
   final Set<Integer> shardsWithTransactions = new HashSet<>();
   IntToLongFunction slotBytes = slot -> 0;
 
+  /** The heap that a slot takes for each counted byte; 0 for nodes that do not report that. */
+  int heapFactor;
+
   /**
    * On average one in this many calls fails, before or after taking effect; 0 disables failures.
    */
@@ -292,10 +295,18 @@ final class PlacedCluster implements MigrationRpc, PlacementRpc {
     IntStream.range(0, HashSlot.COUNT)
         .mapToLong(slotBytes)
         .forEach(bytes -> slots.addBytes(bytes).addKeys(bytes).addCommands(bytes));
+    if (heapFactor > 0) {
+      slots.getBytesList().forEach(bytes -> slots.addHeapBytes(heapFactor * bytes));
+    }
     return nodes.stream()
         .map(node -> member(node.getId()))
         .filter(each -> each.alive)
-        .map(each -> slots.setNodeId(each.self()).setRoomBytes(each.freeBytes).build())
+        .map(each -> {
+          if (heapFactor > 0) {
+            slots.setFreeHeapBytes(each.freeBytes);
+          }
+          return slots.setNodeId(each.self()).setRoomBytes(each.freeBytes).build();
+        })
         .toList();
   }
 

@@ -53,6 +53,34 @@ final class PlanCapacityTest {
   }
 
   @Test
+  void slotsNeedMemoryForTheirHeapBound() {
+    PlacedCluster cluster = new PlacedCluster(1, "aa", 2, 1);
+    cluster.slotBytes = slot -> slot < 8192 ? 0 : 100 * MIB / 8192;
+    cluster.heapFactor = 2;
+
+    setFreeMemory(cluster, 150 * MIB);
+    assertThatThrownBy(() -> removeLastShard(cluster))
+        .hasMessageContaining("has 150 MiB free, but the slots need 200 MiB");
+
+    setFreeMemory(cluster, 200 * MIB);
+    cluster.run(removeLastShard(cluster));
+  }
+
+  @Test
+  void replicaNeedsMemoryForItsHeapBound() {
+    PlacedCluster cluster = new PlacedCluster(1, "aa", 1, 1);
+    cluster.slotBytes = slot -> slot == 0 ? 100 * MIB : 0;
+    cluster.heapFactor = 2;
+
+    setFreeMemory(cluster, 150 * MIB);
+    assertThatThrownBy(() -> cluster.planner().rebalance(2, Long.MAX_VALUE))
+        .hasMessageContaining("memory");
+
+    setFreeMemory(cluster, 250 * MIB);
+    cluster.run(cluster.planner().rebalance(2, Long.MAX_VALUE));
+  }
+
+  @Test
   void mergeThatWouldEvictIsRejected() {
     PlacedCluster cluster = cache("aa", 2, 1);
     cluster.slotBytes = slot -> slot % 8192 == 0 ? 700 * MIB : 0;
