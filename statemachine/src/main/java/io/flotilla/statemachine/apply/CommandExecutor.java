@@ -593,9 +593,13 @@ final class CommandExecutor {
     Meter meter = context.meter();
     // The commands of a script have charged their own growth by the time that it ends.
     long unchargedBytes = databases.bytes() - meter.grownBytes();
+    long tableBytes = databases.slotTableBytes();
     Reply reply = run(command, argv);
     databases.endCommand();
     changes.endCommand(command, scope.database(), argv, reply instanceof Reply.Error);
+    if (state.featureLevel >= FeatureLevel.CHARGED_SLOTS && !command.runsScript()) {
+      meter.addSlotTables(databases.slotTableBytes() - tableBytes);
+    }
     long grownBytes = databases.bytes() - meter.grownBytes() - unchargedBytes;
     meter.endCommand(reply, grownBytes);
     loadedBytes += BulkLoadCommands.contains(command) ? grownBytes : 0;

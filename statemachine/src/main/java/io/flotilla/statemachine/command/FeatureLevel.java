@@ -296,6 +296,9 @@ public final class FeatureLevel {
   /** From this level on, listings and searches prove that they show no part of a transaction. */
   public static final int WHOLE_LISTINGS = 7;
 
+  /** From this level on, a request is charged for the empty slots in which it stores a key. */
+  public static final int CHARGED_SLOTS = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

@@ -78,6 +78,7 @@ public final class Meter {
   private long argumentBytes;
   private long grownBytes;
   private long createdBytes;
+  private long slotBytes;
   private long copiedBytes;
   private long sharedBytes;
   private long steps;
@@ -279,6 +280,7 @@ public final class Meter {
     argumentBytes = 0;
     grownBytes = 0;
     createdBytes = 0;
+    slotBytes = 0;
     copiedBytes = 0;
     sharedBytes = 0;
     steps = 0;
@@ -331,6 +333,8 @@ public final class Meter {
     if (storedArgumentBytes > 0) {
       checkGrowth(storedArgumentBytes);
       countStored(storedArgumentBytes > SMALL_ARGUMENT_BYTES ? storedArgumentBytes : 0);
+    } else if (slotBytes > FINISHING_BYTES) {
+      checkGrowth(1); // MOVE and RENAME store nothing, but can use further slots.
     }
   }
 
@@ -360,6 +364,14 @@ public final class Meter {
     resetCommand();
   }
 
+  /**
+   * Charges a command's net change to the tables of slots. Only those that the item has added earn
+   * credit, because an undo record may keep the others.
+   */
+  public void addSlotTables(long netBytes) {
+    slotBytes = Math.max(0, slotBytes + netBytes);
+  }
+
   /** Records memory that a command or script had reserved when it exceeded a limit. */
   public void discarded(long bytes) {
     discardedBytes = Math.max(discardedBytes, bytes);
@@ -379,6 +391,7 @@ public final class Meter {
 
   /** Called when the item has been undone, so that it has stored nothing. */
   public void undone() {
+    slotBytes = 0;
     grownBytes = 0;
   }
 
@@ -468,9 +481,12 @@ public final class Meter {
     replyReserved = false;
   }
 
-  /** A value that the item created and deleted again stays in the heap if a reply shares it. */
+  /**
+   * The heap beside the dataset: the tables of further slots, and the values that the item created
+   * and deleted again, if a reply shares them.
+   */
   private long pinnedBytes() {
-    return Math.min(sharedBytes, createdBytes);
+    return slotBytes + Math.min(sharedBytes, createdBytes);
   }
 
   /** Many commands copy an element to learn its size, so a rejection is not free. */

@@ -39,6 +39,9 @@ public final class Databases {
   /** The per-slot arrays of a keyspace, with their padding. */
   private static final long SLOT_ARRAYS_HEAP_BYTES = KeyspaceBytes.EMPTY_BYTES * 9 / 8;
 
+  /** The most that a slot's table takes beyond the counted size of its first key and TTL. */
+  private static final long SLOT_TABLE_BYTES = 512;
+
   private final SharedKeyspaceState shared = new SharedKeyspaceState();
   private final Keyspace[] keyspaces = new Keyspace[COUNT];
   private final WatchTokens watchTokens = new WatchTokens(this, shared);
@@ -297,10 +300,12 @@ public final class Databases {
 
   /** The heap that they take in this replica's layout, without padding. */
   public long layoutBytes() {
-    return shared.heap.bytes()
-        + SLOT_ARRAYS_HEAP_BYTES * shared.allocated.length
-        + shared.pagePool.heapBytes()
-        + shared.tombstones.heapBytes();
+    return shared.heap.bytes() + fixedBytes() + shared.tombstones.heapBytes();
+  }
+
+  /** The part of {@link #layoutBytes} for the per-slot arrays and the spare pages. */
+  public long fixedBytes() {
+    return SLOT_ARRAYS_HEAP_BYTES * shared.allocated.length + shared.pagePool.heapBytes();
   }
 
   /** The counted size of the keys and values; the same on all replicas. */
@@ -310,6 +315,11 @@ public final class Databases {
       bytes += keyspace.bytesOfAllSlots();
     }
     return bytes;
+  }
+
+  /** The heap for the slots with keys, which {@link #bytes} omits; the same on all replicas. */
+  public long slotTableBytes() {
+    return SLOT_TABLE_BYTES * shared.tables;
   }
 
   /** Whether the settings allow evicting any key. */

@@ -1012,6 +1012,7 @@ public final class Keyspace {
     }
     if (table != null) {
       tables[slot] = table;
+      shared.tables++;
       table.heap.setAttached(true);
       onlyRanges[slot] = table.first().depth == 0 ? table.first() : null;
       count(table, true);
@@ -1221,6 +1222,7 @@ public final class Keyspace {
       // created after every running walk started
       table = new SlotTable(slot, walks.lastNumber(), shared.heap);
       tables[slot] = table;
+      shared.tables++;
       onlyRanges[slot] = table.first();
       occupied[slot >>> 6] |= 1L << slot;
     }
@@ -1369,6 +1371,7 @@ public final class Keyspace {
     walks.dropped(table(slot));
     table(slot).heap.setAttached(false);
     tables[slot] = null;
+    shared.tables--;
     onlyRanges[slot] = null;
     occupied[slot >>> 6] &= ~(1L << slot);
   }

@@ -48,6 +48,10 @@ final class SharedKeyspaceState {
   long now;
   long replicatedTime;
   long version;
+
+  /** The tables of all databases. A slot has one exactly while it has keys. */
+  int tables;
+
   boolean needsClockAdvance;
   long clockReads;
 

@@ -2,11 +2,22 @@ package io.flotilla.statemachine.amplification;
 
 import static io.flotilla.statemachine.amplification.ReachableHeap.REGION_BYTES;
 import static io.flotilla.statemachine.apply.BudgetedShard.PLENTY;
+import static java.util.Objects.requireNonNull;
+import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Scope;
+import io.flotilla.statemachine.commands.keys.BulkLoadCommands;
+import io.flotilla.statemachine.datatypes.PackedPartWriter;
+import io.flotilla.statemachine.datatypes.Value;
+import io.flotilla.statemachine.keyspace.Keyspace;
 import io.flotilla.statemachine.log.EntryBudget;
+import io.flotilla.statemachine.rdb.DumpPayload;
 import io.flotilla.statemachine.reply.Reply;
+import io.flotilla.statemachine.transcripts.Notation;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -18,12 +29,17 @@ final class FillingReplica {
   private static final Scope SCOPE = Scope.plain(0, false);
   private static final long MAX_STEPS = 2_000_000;
   private static final long REPLY_BYTES = 16 << 20;
+  private static final long MAX_PACKED_BYTES = 128 << 10;
+  private static final long PART_TTL_MILLIS = 60_000;
 
   /** What every replica has without any key. The node's own reserve covers it. */
   private static final long EMPTY_BYTES = ReachableHeap.of(empty().machine());
 
   /** The short keys of the last lookups. */
   private static final long TOLERATED_BYTES = 1 << 10;
+
+  /** A destination's two sets of hidden slots. */
+  private static final long MOVE_BYTES = 4 << 10;
 
   /** A load can leave more free space in pages than the history did (decision 0055). */
   private static final int LOAD_SLACK_FRACTION = 64;
@@ -109,6 +125,72 @@ final class FillingReplica {
     long earlierBytes = boundBytes() + boundBytes() / LOAD_SLACK_FRACTION;
     compare("after a restart, by the earlier bound", restarted, earlierBytes, violations);
     return violations;
+  }
+
+  /** Compares the live heap of a slot move's destination with the bound that admits the slots. */
+  List<String> violationsAfterMove() {
+    ShardStateMachine destination = replica.copyBySlotMove().machine();
+    assertThat(destination.moves().bytesOf(SlotSet.ALL))
+        .isEqualTo(replica.machine().moves().bytesOf(SlotSet.ALL));
+    List<String> violations = new ArrayList<>();
+    compare("after a move", destination, layoutBytes(destination) + MOVE_BYTES, violations);
+    long admittedBytes = boundOfSlots(replica.machine());
+    // The per-slot arrays and the spare pages belong to no slot.
+    long besideSlotsBytes = Math.max(0, layoutBytes(destination) - boundOfSlots(destination));
+    compare(
+        "after a move, by the source's bound",
+        destination,
+        admittedBytes + admittedBytes / LOAD_SLACK_FRACTION + besideSlotsBytes + MOVE_BYTES,
+        violations);
+    return violations;
+  }
+
+  private static long boundOfSlots(ShardStateMachine machine) {
+    return machine.moves().heapBoundOf(SlotSet.ALL.stream().toArray()).bytes(REGION_BYTES);
+  }
+
+  /** Compares the live heap of a replica that imports the keys with the count of its layout. */
+  List<String> violationsAfterImport() {
+    MeasuredReplica target = empty();
+    for (Keyspace keyspace : ReachableHeap.databasesOf(replica.machine()).all()) {
+      int database = keyspace.database();
+      Reply keys = replica.load(database, Notation.arguments("KEYS *"));
+      for (Reply each : ((Reply.Array) keys).elements()) {
+        byte[] key = ((Reply.Bulk) each).bytes();
+        importKey(
+            target,
+            database,
+            key,
+            requireNonNull(keyspace.inspect(key)),
+            keyspace.expiresAtMillis(key));
+      }
+    }
+    assertThat(target.machine().keys()).isEqualTo(replica.machine().keys());
+    List<String> violations = new ArrayList<>();
+    compare("after an import", target.machine(), layoutBytes(target.machine()), violations);
+    return violations;
+  }
+
+  /** Chooses among the commands of an import: a packed key, a collection in parts, or RESTORE. */
+  private static void importKey(
+      MeasuredReplica target, int database, byte[] key, Value value, long expiresAtMillis) {
+    byte[] packed = BulkLoadCommands.payload(value, expiresAtMillis, MAX_PACKED_BYTES);
+    if (packed != null) {
+      target.load(
+          database, BulkLoadCommands.keys(List.of(key), List.of(ByteBuffer.wrap(packed)), false));
+    } else if (PackedPartWriter.supports(value)) {
+      long[] version = {BulkLoadCommands.NO_VERSION};
+      PackedPartWriter.write(
+          value,
+          part -> {
+            byte[][] command = BulkLoadCommands.part(key, version[0], PART_TTL_MILLIS, part);
+            version[0] = ((Reply.Int) target.load(database, command)).value();
+          });
+    } else {
+      target.load(
+          database,
+          new byte[][] {Ascii.bytes("RESTORE"), key, Ascii.bytes("0"), DumpPayload.of(value)});
+    }
   }
 
   private void compare(

@@ -10,10 +10,12 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * Histories that take more heap than MEMORY USAGE reports, and that no repetition of one command
- * produces. After each, the bound must cover the live heap, also after a restart.
+ * produces. After each, the bound must cover the live heap, also after a restart, a slot move and
+ * an import.
  */
 final class HeapBoundHistoryTest {
   private static final int ROOM_BYTES = 24 << 20;
@@ -24,6 +26,8 @@ final class HeapBoundHistoryTest {
   @AfterEach
   void boundCoversTheLiveHeap() {
     assertThat(replica.violationsWithRestart()).isEmpty();
+    assertThat(replica.violationsAfterMove()).isEmpty();
+    assertThat(replica.violationsAfterImport()).isEmpty();
   }
 
   @Test
@@ -75,6 +79,34 @@ final class HeapBoundHistoryTest {
   @CsvSource({"SET %d v", "SET %d v EX 1000", "XADD %d * f v", "JSON.SET %d $ 1"})
   void everyKeyHasItsOwnSlot(String command) {
     repeat(3000, command::formatted);
+  }
+
+  /** The second script runs no command that stores data. */
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "for d=0,15 do c('SELECT',d) for k=1,2500 do c('SET',k,1,'EX',99) end end",
+        "for k=0,1999 do for d=1,15 do c('MOVE','{'..k..'}'..d,d) end end"
+      })
+  void scriptIsChargedForTheSlotsOfEachDatabase(String script) {
+    repeat(100, i -> "MSET " + tokens(320, k -> "{%d}%d v".formatted(20 * i + k / 16, k % 16)));
+    replica.configure("command-max-steps", "250000000");
+    replica.leaveRoom(4 << 20);
+    long before = replica.boundBytes();
+
+    Reply reply = replica.run(List.of("EVAL", "local c=redis.call " + script, "0"));
+
+    assertThat(replica.hasRefused())
+        .as("%s, adding %d bytes", reply, replica.boundBytes() - before)
+        .isTrue();
+  }
+
+  @Test
+  void scriptIsNotChargedForASlotThatItEmptiesAgain() {
+    replica.leaveRoom(1 << 20);
+    String script = "for i=1,5000 do redis.call('SET','k',1) redis.call('DEL','k') end return 1";
+
+    assertThat(replica.run(List.of("EVAL", script, "0"))).isEqualTo(Reply.ONE);
   }
 
   @Test

@@ -24,7 +24,8 @@ import org.junit.jupiter.api.Test;
 /**
  * Searches for a command whose data takes more heap than a node admits it by. It tries every form
  * of every write at sizes that the seed chooses. It then repeats each command's form with the most
- * heap per counted byte until that is refused, and restarts the replica.
+ * heap per counted byte until that is refused, restarts the replica, and moves and imports its
+ * keys.
  *
  * <p>{@code -Damplification.only=REGEX} selects commands by name.
  */
@@ -69,6 +70,8 @@ final class HeapBoundSearchTest {
         neverRefused.add(command);
       }
       report(costliest.form, costliest.replica.violationsWithRestart());
+      report(costliest.form, costliest.replica.violationsAfterMove());
+      report(costliest.form, costliest.replica.violationsAfterImport());
     }
     assertThat(violations).as("seed %d", TestSeed.get()).isEmpty();
     assertThat(neverRefused)

@@ -4,11 +4,13 @@ import com.google.protobuf.ByteString;
 import com.sun.management.ThreadMXBean;
 import io.flotilla.statemachine.apply.BlockedClientEffects;
 import io.flotilla.statemachine.apply.ShardStateMachine;
+import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.apply.StateMachineObserver;
 import io.flotilla.statemachine.apply.UnloggedRead;
 import io.flotilla.statemachine.blocking.Waiter;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SipHash;
+import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandGroup;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -51,6 +53,7 @@ final class MeasuredReplica implements StateMachineObserver {
   private static final long SENDER = 3;
 
   private static final long MAX_ENTRY_ITEMS = 1 << 10;
+  private static final int MOVE_STEP_BYTES = 256 << 10;
 
   /**
    * The meter of the state machine that last ran TESTMETER. It is only accessible from a command.
@@ -112,6 +115,43 @@ final class MeasuredReplica implements StateMachineObserver {
     commands.forEach(replica::load);
     replica.configure(1, ClusterSettings.COMMAND_MAX_STEPS.name(), "" + maxSteps);
     return replica;
+  }
+
+  /** A replica without slots that has received a copy of all slots of this one. */
+  MeasuredReplica copyBySlotMove() {
+    MeasuredReplica destination = new MeasuredReplica(scope);
+    destination.apply(new LogEntry.Raise(NOW_MILLIS, FeatureLevel.NEWEST));
+    destination.apply(new LogEntry.Genesis(NOW_MILLIS, new SipHash(1, 2)));
+    SlotExport export = machine.moves().beginExport(1, SlotSet.ALL);
+    destination.apply(new LogEntry.Move(NOW_MILLIS, export.openStep()));
+    while (export.backlog().hasKeys()) {
+      destination.apply(new LogEntry.Move(NOW_MILLIS, export.next(MOVE_STEP_BYTES)));
+    }
+    machine.moves().endExport();
+    return destination;
+  }
+
+  /** Applies a command that must succeed in this database, without a budget. */
+  Reply load(int database, byte[][] argv) {
+    long number = machine.appliedIndex() * MAX_ENTRY_ITEMS;
+    BatchItem item =
+        new BatchItem.Forwarded(
+            SENDER,
+            number,
+            number,
+            false,
+            number,
+            Scope.plain(database, false),
+            new BatchItem.Single(argv),
+            0,
+            0);
+    BatchId id = new BatchId(NODE, 1, machine.appliedIndex());
+    Reply reply =
+        apply(new LogEntry.Batch(id, NOW_MILLIS, List.of(item), EntryBudget.UNLIMITED))[0];
+    if (reply instanceof Reply.Error error) {
+      throw new AssertionError("loading failed: " + error.text());
+    }
+    return reply;
   }
 
   /** Replaces the settings with this one, at a version above the last. */
