@@ -22,6 +22,7 @@ import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.keyspace.Databases;
 import io.flotilla.statemachine.log.EntryCodec;
+import io.flotilla.statemachine.log.ItemReader;
 import io.flotilla.statemachine.log.ReplyCodec;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -321,14 +322,15 @@ final class MessageCodec {
       throw new CorruptException("invalid run of " + count + " commands with " + numbers);
     }
     List<Call> calls = new ArrayList<>(count);
+    ItemReader reader = new ItemReader(SharedPermissions::parse);
     for (int i = 0; i < count; i++) {
-      calls.add(decodeCall(source));
+      calls.add(decodeCall(source, reader));
     }
     return new Message.Execute(
         group, attempt, client, numbers, term, blocking, maxReplyBytes, calls);
   }
 
-  private static Call decodeCall(ByteSource source) {
+  private static Call decodeCall(ByteSource source, ItemReader reader) {
     int flags = source.u8();
     int database = below(Databases.COUNT, source.u8());
     ClusterView.SlotRange slots =
@@ -337,7 +339,7 @@ final class MessageCodec {
             : new ClusterView.SlotRange(
                 below(HashSlot.COUNT, source.varint()), below(HashSlot.COUNT, source.varint()));
     return new Call(
-        EntryCodec.decodeWithDatabases(source, SharedPermissions::parse),
+        EntryCodec.decodeWithDatabases(source, reader),
         new Scope(database, (flags & SPLIT) != 0 ? Scope.Mode.PLAIN_SPLIT : Scope.Mode.PLAIN),
         (flags & USES_KEYS) != 0,
         (flags & CACHED) != 0,

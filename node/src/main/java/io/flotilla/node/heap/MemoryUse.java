@@ -64,7 +64,7 @@ public enum MemoryUse {
   /** The replies that replicas keep for resent commands. */
   KEPT_REPLIES(Kind.URGENT),
 
-  /** The scripts that replicas and coordinators cache. */
+  /** The scripts that replicas and coordinators cache, and their empty scratch keyspaces. */
   SCRIPTS(Kind.CLIENT),
 
   /** The cluster's users, function libraries and index definitions, with their parsed forms. */

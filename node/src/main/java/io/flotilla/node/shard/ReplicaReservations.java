@@ -17,16 +17,23 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 final class ReplicaReservations {
   private final ShardStateMachine machine;
   private final BlockedRequests blocked;
+  private final ReplyRecording recording;
   private final LocalShards node;
   private final MemoryPool pool;
   private final Reservation waiters;
   private final Reservation locks;
   private final Reservation keptReplies;
+  private final Reservation senders;
   private final Reservation scripts;
   private final ExportMemory export;
   private boolean closed;
 
-  ReplicaReservations(ShardStateMachine machine, BlockedRequests blocked, LocalShards node) {
+  ReplicaReservations(
+      ShardStateMachine machine,
+      BlockedRequests blocked,
+      ReplyRecording recording,
+      LocalShards node) {
+    this.recording = recording;
     this.blocked = blocked;
     this.machine = machine;
     this.node = node;
@@ -34,6 +41,7 @@ final class ReplicaReservations {
     this.waiters = pool.open(MemoryUse.WAITERS);
     this.locks = pool.open(MemoryUse.LOCKS);
     this.keptReplies = pool.open(MemoryUse.KEPT_REPLIES);
+    this.senders = pool.open(MemoryUse.KEPT_REPLIES);
     this.scripts = pool.open(MemoryUse.SCRIPTS);
     this.export = new ExportMemory(node.heap());
     machine.moves().setExportMemory(export);
@@ -58,7 +66,15 @@ final class ReplicaReservations {
     waiters.set(closed ? 0 : machine.waiterBytes(HeapSize::paddingOf) + 2 * blocked.bytes());
     locks.set(closed ? 0 : machine.transactions().bytes(HeapSize::paddingOf));
     keptReplies.set(closed ? 0 : machine.keptReplies().bytes());
-    scripts.set(closed ? 0 : machine.scriptBytes());
+    senders.set(closed ? 0 : machine.senderBytes());
+    scripts.set(closed ? 0 : cacheBytes());
+  }
+
+  private long cacheBytes() {
+    return machine.scriptBytes()
+        + machine.forecastBytes()
+        + recording.bytes()
+        + machine.transactions().scratchBytes();
   }
 
   void close() {

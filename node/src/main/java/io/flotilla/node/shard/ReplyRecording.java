@@ -21,6 +21,9 @@ import java.util.function.Predicate;
  * proposed, and arranges their requests as it requires. Other batches are proposed from any thread.
  */
 final class ReplyRecording {
+  /** A digest's array, its buffer and its place in the set. */
+  private static final long DIGEST_BYTES = 160;
+
   private final CommandTable table;
 
   /** The digests, as clients send them, of the scripts that mention no recorded command. */
@@ -31,6 +34,11 @@ final class ReplyRecording {
 
   ReplyRecording(CommandTable table) {
     this.table = table;
+  }
+
+  /** The approximate memory of the remembered digests. */
+  long bytes() {
+    return DIGEST_BYTES * ordinaryScripts.size();
   }
 
   /** Called on the shard loop when the feature level or the libraries may have changed. */

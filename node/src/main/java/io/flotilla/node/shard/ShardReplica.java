@@ -203,7 +203,7 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.clockReset = new ClockReset(this, machine);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
-    this.reservations = new ReplicaReservations(machine, blocked, node);
+    this.reservations = new ReplicaReservations(machine, blocked, recording, node);
     machine.effects().setListener(blocked::onEffect);
     this.events =
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);

@@ -4,6 +4,7 @@ import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryBudget;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -23,6 +24,10 @@ final class ShardResidency implements UnloadableState {
 
   /** A decoded copy exists only within one task, and may use this much above the limit. */
   private static final int UNRESERVED_FRACTION = 25;
+
+  /** The header and alignment of a decoded argument, and the reference to it. */
+  private static final long ARRAY_BYTES =
+      HeapTally.MAX_ARRAY_OVERHEAD_BYTES + HeapTally.REFERENCE_BYTES;
 
   private final ShardReplica shard;
   private final ShardStateMachine machine;
@@ -60,15 +65,24 @@ final class ShardResidency implements UnloadableState {
     }
   }
 
-  /** G1 may double the arguments of a chunked command. */
+  /** G1 may double the arguments of a chunked command, and each has an array of its own. */
   private long maxDecodedBytes(ByteBuffer entry) {
-    long bytes = 2 * shard.chunkSender.heldBytes() - node.heap().heapBytes() / UNRESERVED_FRACTION;
-    if (bytes <= 0) {
+    long heldBytes = shard.chunkSender.heldBytes();
+    long bytes = 2 * heldBytes - node.heap().heapBytes() / UNRESERVED_FRACTION;
+    if (bytes + ARRAY_BYTES * heldBytes <= 0) { // An argument takes at least one byte.
       return 0;
     }
     return switch (EntryCodec.decode(entry)) {
-      case LogEntry.Batch batch ->
-          batch.items().stream().anyMatch(BatchItem.Chunked.class::isInstance) ? bytes : 0;
+      case LogEntry.Batch batch -> {
+        long arrays = 0;
+        for (BatchItem item : batch.items()) {
+          arrays +=
+              item instanceof BatchItem.Chunked chunked
+                  ? machine.chunkedArrays(chunked.chunkedId())
+                  : 0;
+        }
+        yield arrays == 0 ? 0 : bytes + ARRAY_BYTES * arrays;
+      }
       case LogEntry.Unpack unpack -> bytes;
       case LogEntry.Move move -> bytes;
       default -> 0;

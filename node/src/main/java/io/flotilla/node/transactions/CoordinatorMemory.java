@@ -81,12 +81,12 @@ final class CoordinatorMemory {
       workspace = new Workspace(table);
       workspace.compileLibrariesWith(CompiledLibraries::setOf);
     }
-    idleScripts.add(-workspace.scriptBytes());
+    idleScripts.add(-workspace.idleBytes());
     return workspace;
   }
 
   void release(Workspace workspace) {
-    long bytes = workspace.scriptBytes();
+    long bytes = workspace.idleBytes();
     idleScripts.add(bytes);
     if (idleScripts.bytes() > pool.limitBytes(MemoryUse.SCRIPTS) / 2 || !idle.offer(workspace)) {
       idleScripts.add(-bytes);

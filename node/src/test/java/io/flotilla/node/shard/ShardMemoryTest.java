@@ -3,6 +3,7 @@ package io.flotilla.node.shard;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.consensus.LogPosition;
 import io.flotilla.node.consensus.UnloadableState;
 import io.flotilla.node.heap.HeapPlan;
@@ -13,11 +14,18 @@ import io.flotilla.statemachine.apply.ShardStateMachine;
 import io.flotilla.statemachine.apply.SlotExport;
 import io.flotilla.statemachine.bytes.SlotSet;
 import io.flotilla.statemachine.command.FeatureLevel;
+import io.flotilla.statemachine.ids.NodeId;
+import io.flotilla.statemachine.log.BatchId;
+import io.flotilla.statemachine.log.BatchItem;
+import io.flotilla.statemachine.log.EntryCodec;
 import io.flotilla.statemachine.log.LogEntry;
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.util.Arrays;
+import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.BeforeEach;
@@ -101,6 +109,24 @@ final class ShardMemoryTest {
     assertThat(client.pending).isZero();
     assertThat(client.replies).isZero();
     assertThat(pool.reservedBytes(MemoryUse.APPLYING)).isZero();
+  }
+
+  @Test
+  void followerNeedsMemoryForEachArgumentOfALargeCommand() {
+    byte[][] argv = new byte[500_000][];
+    Arrays.fill(argv, new byte[1]);
+    ByteString content = EntryCodec.pack(new BatchItem.Single(argv));
+    var unused = shard.replica.propose(time -> new LogEntry.Chunk(time, 7, 0, content));
+    settle();
+    LogEntry entry =
+        new LogEntry.Batch(
+            new BatchId(new NodeId("ab".repeat(20)), 1, 1),
+            1,
+            List.of(new BatchItem.Chunked(7)),
+            null);
+
+    assertThat(state.maxApplyBytes(ByteBuffer.wrap(EntryCodec.encode(entry))))
+        .isBetween(7L * MIB, 12L * MIB);
   }
 
   @Test

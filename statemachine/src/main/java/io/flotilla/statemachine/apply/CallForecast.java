@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.apply;
 
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.HeapTally;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
@@ -54,8 +55,12 @@ public final class CallForecast {
 
   private static final int MAX_LITERAL_CALL_BYTES = 256;
 
+  /** A source's digest, its map entry and its {@link Calls}. */
+  private static final int SOURCE_BYTES = 256;
+
   final CommandTable table;
   private final SequencedMap<String, Calls> bySha1 = new LinkedHashMap<>();
+  private long bytes;
 
   CallForecast(CommandTable table) {
     this.table = table;
@@ -132,12 +137,18 @@ public final class CallForecast {
       if (!script.isTooLong()) {
         CallSites.visit(Shebang.strip(script.text()), calls);
       }
+      bytes += calls.bytes();
     }
     bySha1.putLast(script.sha1(), calls);
     if (bySha1.size() > MAX_CACHED_SOURCES) {
-      bySha1.pollFirstEntry();
+      bytes -= bySha1.pollFirstEntry().getValue().bytes();
     }
     return calls;
+  }
+
+  /** The approximate memory of the cached predictions. */
+  long bytes() {
+    return bytes;
   }
 
   /** The calls of one source that may need recorded replies. */
@@ -164,6 +175,15 @@ public final class CallForecast {
 
     /** Whether the channel of such a call may be other than a key or an argument. */
     boolean computesChannel;
+
+    private long bytes() {
+      long total = SOURCE_BYTES;
+      for (byte[][] argv : literal) {
+        total += HeapTally.arrayBytes((long) HeapTally.REFERENCE_BYTES * argv.length);
+        total += Arrays.stream(argv).mapToLong(each -> HeapTally.arrayBytes(each.length)).sum();
+      }
+      return total;
+    }
 
     @Override
     public void resultUsed(List<byte[]> literals, boolean parameterFollows) {

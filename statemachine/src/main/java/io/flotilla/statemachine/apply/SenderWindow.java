@@ -103,6 +103,11 @@ final class SenderWindow {
     end = Math.max(end, number + 1);
   }
 
+  /** The size of a ring that a burst has enlarged; 0 for an ordinary one. */
+  int enlargedBytes() {
+    return ring.length > MAX_IDLE_CAPACITY ? ring.length : 0;
+  }
+
   /** The outcome codes from the floor on. */
   ByteString outcomes() {
     byte[] codes = new byte[(int) (end - floor)];

@@ -99,6 +99,15 @@ final class Senders implements SnapshotHeaderSection {
     return blocked == null ? 0 : blocked.maxReplyBytes();
   }
 
+  /** The size of the windows that bursts have enlarged. */
+  long windowBytes() {
+    long bytes = 0;
+    for (Sender sender : byId.values()) {
+      bytes += sender.window.enlargedBytes();
+    }
+    return bytes;
+  }
+
   boolean hasWaiters() {
     return !commandsByWaiter.isEmpty();
   }

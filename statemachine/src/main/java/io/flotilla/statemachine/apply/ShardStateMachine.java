@@ -815,6 +815,16 @@ public final class ShardStateMachine {
     return state.scripts.memoryBytes() + state.libraries.sourceBytes();
   }
 
+  /** The approximate memory of the outcomes that it keeps to recognize resent commands. */
+  public long senderBytes() {
+    return state.senders.windowBytes();
+  }
+
+  /** The approximate memory of the calls that it has predicted for scripts. */
+  public long forecastBytes() {
+    return forecast.bytes();
+  }
+
   /** Statistics on the cached scripts and functions. */
   public ScriptCounts scriptCounts() {
     return ScriptCounts.of(state);
@@ -958,6 +968,11 @@ public final class ShardStateMachine {
   /** The size of the chunks that no entry has consumed yet. */
   public long chunkBytes() {
     return state.chunkedCommands.bytes();
+  }
+
+  /** See {@link EntryCodec#countArrays}; 0 if it has no chunks of this command. */
+  public long chunkedArrays(long chunkedId) {
+    return hasChunks(chunkedId) ? EntryCodec.countArrays(state.chunkedCommands.peek(chunkedId)) : 0;
   }
 
   /** Whether it has chunks of this command. */

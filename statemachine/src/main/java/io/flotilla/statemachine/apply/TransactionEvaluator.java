@@ -127,6 +127,10 @@ final class TransactionEvaluator {
     return totalBytes;
   }
 
+  long scratchBytes() {
+    return scratch == null ? 0 : scratch.fixedBytes();
+  }
+
   void limitMemory(long bytes) {
     maxBytes = bytes;
   }

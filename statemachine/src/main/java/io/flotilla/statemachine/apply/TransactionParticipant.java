@@ -92,6 +92,11 @@ public final class TransactionParticipant {
         + state.transactions.paddingBytes(paddingOfArray);
   }
 
+  /** The memory that the keyspace for copies keeps while it has none. */
+  public long scratchBytes() {
+    return evaluator.scratchBytes();
+  }
+
   /** Sets the memory of locks, records and copies above which evaluations are refused. */
   public void limitMemory(long bytes) {
     evaluator.limitMemory(bytes);

@@ -175,9 +175,12 @@ public final class Workspace {
     state.libraries.compiler = compiler;
   }
 
-  /** The approximate memory of the scripts that it keeps between requests. */
-  public long scriptBytes() {
-    return state.scripts.memoryBytes() + state.libraries.sourceBytes();
+  /** The approximate memory of the scripts and empty keyspaces that it keeps between requests. */
+  public long idleBytes() {
+    return state.scripts.memoryBytes()
+        + state.libraries.sourceBytes()
+        + state.databases().fixedBytes()
+        + (predicted == null ? 0 : predicted.fixedBytes());
   }
 
   // ---------------------------------------------------------------- one request

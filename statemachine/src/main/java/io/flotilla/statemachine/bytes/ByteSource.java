@@ -152,6 +152,17 @@ public final class ByteSource {
     return raw(count(1));
   }
 
+  /** Passes a {@link #block}, which may span chunks. */
+  public void skipBlock() {
+    int left = count(1);
+    while (left > buffer.remaining()) {
+      left -= buffer.remaining();
+      skip(buffer.remaining());
+      refill();
+    }
+    skip(left);
+  }
+
   /** Reads this many bytes. */
   public byte[] raw(int length) {
     if (nextChunk == null && length > buffer.remaining()) {

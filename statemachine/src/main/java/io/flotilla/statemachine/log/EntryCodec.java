@@ -41,7 +41,6 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
-import java.util.function.Function;
 import java.util.function.ToIntFunction;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -301,8 +300,7 @@ public final class EntryCodec {
     }
   }
 
-  private static BatchItem decodeForwarded(
-      ByteSource source, Function<String, Permissions> parser) {
+  private static BatchItem decodeForwarded(ByteSource source, ItemReader reader) {
     int flags = source.u8();
     if ((flags & ~(CONTINUES_RUN | SPLIT | MAX_REPLY | PREDECESSOR | EXCEEDS_COORDINATOR)) != 0) {
       throw new CorruptException("forwarded item has unknown flags " + flags);
@@ -314,7 +312,7 @@ public final class EntryCodec {
     long released = source.varint();
     long maxReplyBytes = (flags & MAX_REPLY) != 0 ? source.varint() : 0;
     long predecessor = (flags & PREDECESSOR) != 0 ? number - source.signed() : 0;
-    BatchItem item = decodeWithDatabases(source, parser);
+    BatchItem item = decodeWithDatabases(source, reader);
     return new BatchItem.Forwarded(
         sender,
         number,
@@ -328,14 +326,9 @@ public final class EntryCodec {
         (flags & EXCEEDS_COORDINATOR) != 0);
   }
 
-  /**
-   * Reads what {@link #encodeWithDatabases} wrote.
-   *
-   * @param parser parses the permissions of its caller, and may return a shared instance
-   */
-  public static BatchItem decodeWithDatabases(
-      ByteSource source, Function<String, Permissions> parser) {
-    BatchItem item = decodeItem(source, parser, false);
+  /** Reads what {@link #encodeWithDatabases} wrote. */
+  public static BatchItem decodeWithDatabases(ByteSource source, ItemReader reader) {
+    BatchItem item = decodeItem(source, reader, false);
     if (item instanceof BatchItem.Single) {
       return item;
     }
@@ -372,7 +365,14 @@ public final class EntryCodec {
 
   /** Decodes an item from its reassembled chunks. */
   public static BatchItem unpack(ByteString chunked) {
-    return decodeItem(ByteSource.of(chunked), Permissions::parse, true);
+    return decodeItem(ByteSource.of(chunked), new ItemReader(Permissions::parse), true);
+  }
+
+  /** The number of arrays that {@link #unpack} would allocate for commands and their arguments. */
+  public static long countArrays(ByteString chunked) {
+    ItemReader reader = ItemReader.counting();
+    var unused = decodeItem(ByteSource.of(chunked), reader, true);
+    return reader.arrays();
   }
 
   private static LogEntry.Batch decodeBatch(
@@ -382,18 +382,16 @@ public final class EntryCodec {
     long timestamp = source.varint();
     int count = source.count(1);
     List<BatchItem> items = new ArrayList<>(count);
-    Map<String, Permissions> callers = new TreeMap<>();
-    Function<String, Permissions> parser =
-        text -> callers.computeIfAbsent(text, Permissions::parse);
+    ItemReader reader = new ItemReader(Permissions::parse);
     for (int i = 0; i < count; i++) {
-      items.add(decodeItem(source, parser, true));
+      items.add(decodeItem(source, reader, true));
     }
     source.end();
     return new LogEntry.Batch(id, timestamp, items, budget, subscribers);
   }
 
   private static BatchItem decodeItem(
-      ByteSource source, Function<String, Permissions> parser, boolean mayBeForwarded) {
+      ByteSource source, ItemReader reader, boolean mayBeForwarded) {
     long tag = source.varint();
     boolean overLimit = false;
     int migrationRun = 0;
@@ -401,7 +399,7 @@ public final class EntryCodec {
     if (tag == FACTS) {
       byte[] encodedFacts = source.block();
       if (encodedFacts.length == 0 && mayBeForwarded) {
-        return decodeForwarded(source, parser);
+        return decodeForwarded(source, reader);
       }
       ItemFacts facts = facts(encodedFacts);
       if (facts.getParcel() != 0) {
@@ -410,18 +408,18 @@ public final class EntryCodec {
       }
       overLimit = facts.getOverLimit();
       migrationRun = facts.getMigrationRun();
-      caller = caller(facts, parser);
+      caller = caller(facts, reader);
       tag = source.varint();
     }
     return (tag & 1) == 0
-        ? new BatchItem.Single(argv(source, tag >>> 1), overLimit, caller, migrationRun)
-        : transaction(source, tag >>> 1, caller, migrationRun);
+        ? new BatchItem.Single(reader.argv(source, tag >>> 1), overLimit, caller, migrationRun)
+        : transaction(source, reader, tag >>> 1, caller, migrationRun);
   }
 
-  private static Permissions caller(ItemFacts facts, Function<String, Permissions> parser) {
+  private static Permissions caller(ItemFacts facts, ItemReader reader) {
     String text = facts.getCaller().toString(StandardCharsets.ISO_8859_1);
     try {
-      return text.isEmpty() ? Permissions.ALL : parser.apply(text);
+      return text.isEmpty() ? Permissions.ALL : reader.caller(text);
     } catch (AclRuleException e) {
       throw new CorruptException("cannot parse caller permissions: " + e.getMessage());
     }
@@ -452,7 +450,7 @@ public final class EntryCodec {
   }
 
   private static BatchItem.Transaction transaction(
-      ByteSource source, long size, Permissions caller, int migrationRun) {
+      ByteSource source, ItemReader reader, long size, Permissions caller, int migrationRun) {
     if (!source.mayHave(size)) {
       throw new CorruptException(
           "invalid transaction: " + size + " commands in " + source.remaining() + " bytes");
@@ -464,21 +462,9 @@ public final class EntryCodec {
     }
     List<byte[][]> commands = new ArrayList<>((int) size);
     for (long i = 0; i < size; i++) {
-      commands.add(argv(source, source.varint()));
+      commands.add(reader.argv(source, source.varint()));
     }
     return new BatchItem.Transaction(watched, commands, caller, migrationRun);
-  }
-
-  private static byte[][] argv(ByteSource source, long count) {
-    if (count < 1 || !source.mayHave(count)) {
-      throw new CorruptException(
-          "invalid command: " + count + " arguments in " + source.remaining() + " bytes");
-    }
-    byte[][] argv = new byte[(int) count][];
-    for (int i = 0; i < argv.length; i++) {
-      argv[i] = source.block();
-    }
-    return argv;
   }
 
   private static ControlEntry control(LogEntry entry) {

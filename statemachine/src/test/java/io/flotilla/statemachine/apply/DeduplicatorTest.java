@@ -178,6 +178,18 @@ final class DeduplicatorTest {
   }
 
   @Test
+  void enlargedWindowIsCountedUntilItsSenderIsReplaced() {
+    run(1, "INCR n");
+    assertThat(machine.senderBytes()).isZero();
+
+    run(ShardStateMachine.SENDER_WINDOW, "INCR n");
+    assertThat(machine.senderBytes()).isEqualTo(ShardStateMachine.SENDER_WINDOW);
+
+    open(ORIGIN, 2);
+    assertThat(machine.senderBytes()).isZero();
+  }
+
+  @Test
   void newProcessReplacesTheSenderOfItsNode() {
     assertThat(open(ORIGIN, 1)).isEqualTo(sender);
     assertThat(open(ORIGIN, 2)).isGreaterThan(sender);

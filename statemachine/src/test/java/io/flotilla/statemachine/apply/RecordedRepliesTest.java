@@ -407,6 +407,20 @@ final class RecordedRepliesTest {
     nowMillis += 60_000;
   }
 
+  @Test
+  void forecastsAreCountedWhileTheyAreCached() {
+    String calls = ("redis.pcall('lolwut'" + ",''".repeat(30) + ") ").repeat(16);
+    recorder().add(eval(calls), true, true);
+    long costliestBytes = leader.forecastBytes();
+    assertThat(costliestBytes).isBetween(10_000L, 11_000L);
+
+    for (int i = 0; i < 300; i++) {
+      recorder().add(eval(calls + "return " + i), true, true);
+    }
+
+    assertThat(leader.forecastBytes()).isEqualTo(256 * costliestBytes);
+  }
+
   private static BatchItem eval(String source, String... arguments) {
     return new BatchItem.Single(
         Stream.concat(Stream.of("EVAL", source, "0"), Stream.of(arguments))
