@@ -30,6 +30,7 @@ final class FillingReplica {
   private static final long MAX_STEPS = 2_000_000;
   private static final long REPLY_BYTES = 16 << 20;
   private static final long MAX_PACKED_BYTES = 128 << 10;
+  private static final long IMPORT_STEPS = 250_000_000;
   private static final long PART_TTL_MILLIS = 60_000;
 
   /** What every replica has without any key. The node's own reserve covers it. */
@@ -151,7 +152,7 @@ final class FillingReplica {
 
   /** Compares the live heap of a replica that imports the keys with the count of its layout. */
   List<String> violationsAfterImport() {
-    MeasuredReplica target = empty();
+    MeasuredReplica target = MeasuredReplica.replaying(SCOPE, List.of(), IMPORT_STEPS);
     for (Keyspace keyspace : ReachableHeap.databasesOf(replica.machine()).all()) {
       int database = keyspace.database();
       Reply keys = replica.load(database, Notation.arguments("KEYS *"));
