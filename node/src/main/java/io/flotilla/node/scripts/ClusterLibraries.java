@@ -15,10 +15,13 @@ import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.metadata.ApplyResult;
 import io.flotilla.statemachine.metadata.MetadataLimits;
+import io.flotilla.statemachine.rdb.DumpPayload;
+import io.flotilla.statemachine.rdb.RestoreMeter;
 import io.flotilla.statemachine.scripting.functions.FunctionLibrary;
 import io.flotilla.statemachine.scripting.functions.LibrarySet;
 import io.flotilla.statemachine.settings.MigrationFence;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -117,18 +120,48 @@ final class ClusterLibraries {
   /** Compiles libraries before loading them. */
   static List<FunctionLibrary> compile(List<byte[]> texts) {
     checkSize(texts.size(), texts.stream().mapToLong(text -> text.length).sum());
-    return Computation.call(
-        () -> texts.stream().map(text -> CompiledLibraries.of(ByteString.copyFrom(text))).toList());
+    return Computation.call(() -> {
+      List<FunctionLibrary> libraries = new ArrayList<>();
+      long codeBytes = 0;
+      for (byte[] text : texts) {
+        libraries.add(CompiledLibraries.of(ByteString.copyFrom(text)));
+        codeBytes += libraries.getLast().codeBytes();
+        checkCodeSize(codeBytes);
+      }
+      return libraries;
+    });
+  }
+
+  /** Returns the sources in a FUNCTION DUMP payload, and expands none beyond the limits. */
+  static List<byte[]> sourcesOf(byte[] payload) {
+    return DumpPayload.libraries(
+        payload,
+        new RestoreMeter() {
+          private int count;
+          private long totalBytes;
+
+          @Override
+          public void stored(long bytes) {
+            totalBytes += bytes;
+            checkSize(++count, totalBytes);
+          }
+
+          @Override
+          public void unpacked(long bytes) {}
+
+          @Override
+          public void repeated(long bytes, boolean storedAgain) {}
+        });
   }
 
   /** Throws if a cluster cannot have these libraries together. */
   static void checkLimits(LibrarySet set) {
     checkSize(set.all().size(), set.texts().stream().mapToLong(ByteString::size).sum());
-    checkCodeSize(set);
+    checkCodeSize(set.codeBytes());
   }
 
-  private static void checkCodeSize(LibrarySet set) {
-    if (set.codeBytes() > LibrarySet.MAX_CODE_BYTES) {
+  private static void checkCodeSize(long codeBytes) {
+    if (codeBytes > LibrarySet.MAX_CODE_BYTES) {
       throw CommandException.ofLimit(
           "ERR the compiled size of all function libraries must not exceed "
               + LibrarySet.MAX_CODE_BYTES
@@ -218,7 +251,7 @@ final class ClusterLibraries {
             }
           }
           LibrarySet updated = (policy == Policy.FLUSH ? LibrarySet.EMPTY : set).with(libraries);
-          checkCodeSize(updated);
+          checkCodeSize(updated.codeBytes());
           return updated;
         });
   }

@@ -37,10 +37,7 @@ final class FunctionCommands {
   private static final String ALL_SUCCEEDED_TIP = "response_policy:all_succeeded";
   private static final Reply ENGINE = Reply.bulk("LUA");
 
-  /**
-   * Far above the payload size of the maximum set of libraries. Checked first, because compressed
-   * data is expanded before it can be measured.
-   */
+  /** Far above the payload size of the maximum set of libraries. */
   private static final int MAX_PAYLOAD_BYTES = 2 * MetadataLimits.MAX_LIBRARY_BYTES;
 
   static final List<CommandSpec> SPECS =
@@ -222,7 +219,7 @@ final class FunctionCommands {
       throw new CommandException("ERR DUMP payload version or checksum are wrong");
     }
     try {
-      return DumpPayload.libraries(payload);
+      return ClusterLibraries.sourcesOf(payload);
     } catch (CorruptException e) {
       throw new CommandException("ERR " + e.getMessage());
     }

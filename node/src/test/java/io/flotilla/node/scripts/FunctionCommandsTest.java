@@ -105,6 +105,18 @@ final class FunctionCommandsTest {
   }
 
   @Test
+  void restoreExpandsNoSourceBeyondTheLimit() {
+    String compressedLength = "\200\0\20\0\0"; // 1 MiB
+    String length = "\200\5\0\0\0"; // 80 MiB
+    String library = "\365\303" + compressedLength + length + "x".repeat(1 << 20);
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      assertThat(client.call("FUNCTION RESTORE " + library + "\12\0" + "\0".repeat(Long.BYTES)))
+          .contains("1048576 bytes of code in total");
+    }
+  }
+
+  @Test
   void rejectedCommandChangesNothing() {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {

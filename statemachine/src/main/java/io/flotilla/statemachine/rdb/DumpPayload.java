@@ -150,8 +150,14 @@ public final class DumpPayload {
    * @throws CorruptException if it contains anything else
    */
   public static List<byte[]> libraries(byte[] payload) {
+    return libraries(payload, RestoreMeter.UNLIMITED);
+  }
+
+  /** The same with a meter, which gets each source's length before the source is expanded. */
+  public static List<byte[]> libraries(byte[] payload, RestoreMeter meter) {
     int length = payload.length - FOOTER_BYTES;
     RdbSource source = new RdbSource(payload, 0, length);
+    source.meter = meter;
     List<byte[]> sources = new ArrayList<>();
     while (source.position() < length) {
       if (source.u8() != RdbFile.FUNCTION) {
