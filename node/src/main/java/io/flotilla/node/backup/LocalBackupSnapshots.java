@@ -70,7 +70,7 @@ public final class LocalBackupSnapshots implements AutoCloseable {
   static final int MAX_PER_REPLICA = 4;
 
   /** The effects that need no reservation, so that a full heap can be backed up. */
-  private static final long UNRESERVED_EFFECT_BYTES = 64 << 10;
+  private static final long UNRESERVED_EFFECT_BYTES = BackupMemory.STEP_BYTES;
 
   private record SnapshotKey(GroupId group, long snapshotId) {}
 
@@ -118,7 +118,11 @@ public final class LocalBackupSnapshots implements AutoCloseable {
 
   private synchronized void track(SnapshotKey key, TrackedSnapshot tracked) throws IOException {
     release(key.group, key.snapshotId);
-    long pinned = snapshots.keySet().stream().filter(each -> each.group.equals(key.group)).count();
+    long pinned =
+        snapshots.entrySet().stream()
+            .filter(each -> each.getKey().group.equals(key.group))
+            .filter(each -> !each.getValue().scheduled.pinned().isCompletedExceptionally())
+            .count();
     if (pinned >= MAX_PER_REPLICA) {
       discard(key.group, tracked);
       throw new IOException(

@@ -54,9 +54,23 @@ final class LocalBackupSnapshotsTest {
   }
 
   @Test
+  void snapshotThatWasNeverPinnedDoesNotCount() throws IOException {
+    for (int id = 1; id <= LocalBackupSnapshots.MAX_PER_REPLICA; id++) {
+      ScheduledSnapshot expired = scheduled();
+      snapshots.add(SHARD, id, expired);
+      expired.pinned().completeExceptionally(new IOException("expired"));
+    }
+    ScheduledSnapshot next = scheduled();
+
+    snapshots.add(SHARD, 100, next);
+
+    assertThat(next.pinned()).isNotDone();
+  }
+
+  @Test
   void effectsAreReservedUntilTheRelease() throws IOException {
     snapshots.add(SHARD, 1, scheduled());
-    snapshots.addEffects(SHARD, 1, effects(MIB));
+    snapshots.addEffects(SHARD, 1, effects(3 * MIB));
 
     assertThatThrownBy(() -> snapshots.addEffects(SHARD, 1, effects(MIB)))
         .hasMessageContaining("no space");
@@ -70,7 +84,7 @@ final class LocalBackupSnapshotsTest {
     freeBytes = 0;
     snapshots.add(SHARD, 1, scheduled());
 
-    snapshots.addEffects(SHARD, 1, effects(10_000));
+    snapshots.addEffects(SHARD, 1, effects(MIB));
 
     assertThat(freeBytes).isZero();
   }
