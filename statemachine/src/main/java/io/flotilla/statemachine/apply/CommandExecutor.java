@@ -49,6 +49,9 @@ import org.jspecify.annotations.Nullable;
  * <p>Confined to the shard loop.
  */
 final class CommandExecutor {
+  /** The commands that can create a key although they are allowed without free memory. */
+  private static final List<String> MOVE_KEYS = List.of("move", "rename", "renamenx", "smove");
+
   private static final Reply.Error NO_GENESIS =
       new Reply.Error("CLUSTERDOWN The shard has not begun yet");
 
@@ -609,6 +612,9 @@ final class CommandExecutor {
   private Reply run(Command command, byte[][] argv) {
     try {
       beginCommand(context.meter(), command, argv);
+      if (context.meter().hasManySlotTables() && MOVE_KEYS.contains(command.fullName())) {
+        context.meter().beforeMovingKey();
+      }
       return switch (command.body()) {
         case Body.Write write ->
             isReadOnly(scope, command, argv) ? fence.rejection() : call(write, argv);

@@ -333,9 +333,17 @@ public final class Meter {
     if (storedArgumentBytes > 0) {
       checkGrowth(storedArgumentBytes);
       countStored(storedArgumentBytes > SMALL_ARGUMENT_BYTES ? storedArgumentBytes : 0);
-    } else if (slotBytes > FINISHING_BYTES) {
-      checkGrowth(1); // MOVE and RENAME store nothing, but can use further slots.
     }
+  }
+
+  /** Whether the item has added so many tables of slots that {@link #beforeMovingKey} is due. */
+  public boolean hasManySlotTables() {
+    return slotBytes > FINISHING_BYTES;
+  }
+
+  /** Called before a command that stores no arguments, but can give a slot its first key. */
+  public void beforeMovingKey() {
+    checkGrowth(1);
   }
 
   /**

@@ -102,6 +102,16 @@ final class HeapBoundHistoryTest {
   }
 
   @Test
+  void slotsOfTheLastWriteStopNoReadOrDelete() {
+    replica.leaveRoom(1 << 20);
+    String script =
+        "local t={} for i=1,3500 do t[2*i-1]=i t[2*i]=1 end redis.call('MSET',unpack(t))"
+            + " return redis.call('EXISTS',1)*redis.call('DEL',1)";
+
+    assertThat(replica.run(List.of("EVAL", script, "0"))).isEqualTo(Reply.ONE);
+  }
+
+  @Test
   void scriptIsNotChargedForASlotThatItEmptiesAgain() {
     replica.leaveRoom(1 << 20);
     String script = "for i=1,5000 do redis.call('SET','k',1) redis.call('DEL','k') end return 1";
