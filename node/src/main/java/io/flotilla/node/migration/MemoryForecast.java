@@ -120,9 +120,12 @@ public final class MemoryForecast {
     });
   }
 
-  /** Whether a node has memory for a replica of this shard. */
+  /**
+   * Whether a node has memory for a replica of this shard. A tenth may be missing, because admitted
+   * writes take a full node above its threshold, and an equal one must be able to replace it.
+   */
   public boolean fitsReplica(String node, int shard) {
-    return freeBytes(node, shard) >= contentOf(shard).bytes();
+    return freeBytes(node, shard) >= contentOf(shard).bytes() / 10 * 9;
   }
 
   /** Rejects a move if a node of the destination lacks memory for it. */

@@ -42,7 +42,7 @@ final class PlannedLayout {
   /** By counted sizes, which maxmemory limits. */
   private final MemoryForecast memory;
 
-  /** By heap bounds, which admit each batch and each replica once the plan runs. */
+  /** By heap bounds, which admit each batch of slots once the plan runs. */
   private final MemoryForecast heap;
 
   private final Set<String> excludedFromLeading;
