@@ -107,18 +107,16 @@ public final class PubSubBroker {
 
   /** Whether subscribing to all of the command's arguments would stay within the memory limit. */
   boolean hasCapacityFor(byte[][] argv) {
-    return hasCapacityFor(List.<byte[][]>of(argv), 0);
+    return hasCapacityFor(argv, 0, 0);
   }
 
-  /** The same for several commands together, after subscriptions of this size have ended. */
-  synchronized boolean hasCapacityFor(List<byte[][]> commands, long freedBytes) {
-    long more = -freedBytes;
-    long moreHeap = -2 * freedBytes;
-    for (byte[][] argv : commands) {
-      for (int i = 1; i < argv.length; i++) {
-        more += OVERHEAD_BYTES + argv[i].length;
-        moreHeap += heapBytes(argv[i].length);
-      }
+  /** The same once the subscriptions have changed by this many names, of this total length. */
+  synchronized boolean hasCapacityFor(byte[][] argv, long names, long nameBytes) {
+    long more = OVERHEAD_BYTES * names + nameBytes;
+    long moreHeap = heapBytes(0) * names + 2 * nameBytes;
+    for (int i = 1; i < argv.length; i++) {
+      more += OVERHEAD_BYTES + argv[i].length;
+      moreHeap += heapBytes(argv[i].length);
     }
     return bytes + more <= maxBytes && moreHeap <= pool.remainingBytes(memory.use());
   }

@@ -138,7 +138,8 @@ public final class PubSubCommands implements CommandFeature {
           .beforeExec(topic.subscribed(), subscribe)
           .beforeExec(
               topic.unsubscribed(),
-              (session, queued, limits) -> subscribe.creditUnsubscribe(session, limits));
+              (session, queued, limits) ->
+                  QueuedSubscriptions.of(session, limits).unsubscribe(topic, queued.arguments()));
     }
     bindings
         .run("unsubscribe", new UnsubscribeCommand(broker, plain, Topic.CHANNEL))

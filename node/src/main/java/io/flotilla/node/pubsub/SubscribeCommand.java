@@ -7,11 +7,11 @@ import io.flotilla.node.session.LimitCheck;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.TransactionLimits;
+import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE, which send one confirmation per name. */
@@ -50,36 +50,12 @@ final class SubscribeCommand implements CommandRunner, EntryCommand, LimitCheck 
     replyInExec(session, subscribe(session, queued).iterator(), later);
   }
 
-  /** The subscriptions of one transaction since it last unsubscribed, which must fit together. */
-  private final class Queued implements TransactionLimits.Part {
-    private final List<byte[][]> commands = new ArrayList<>();
-    private long freedBytes;
-    private boolean hasFit = true;
-
-    boolean fits() {
-      return hasFit && (commands.isEmpty() || broker.hasCapacityFor(commands, freedBytes));
-    }
-
-    @Override
-    public void finish(Consumer<Reply> callback) {
-      callback.accept(fits() ? Reply.OK : TOO_MANY);
-    }
-  }
-
   @Override
   public void check(Session session, ClientRequest queued, TransactionLimits transaction) {
-    transaction.part(Queued.class, Queued::new).commands.add(queued.arguments());
-  }
-
-  /**
-   * Assumes that a queued command ends all subscriptions, so that nothing which fits is refused.
-   */
-  void creditUnsubscribe(Session session, TransactionLimits transaction) {
-    Queued queued = transaction.part(Queued.class, Queued::new);
-    queued.hasFit = queued.fits();
-    queued.commands.clear();
-    Subscriber subscriber = session.featureIfUsed(Subscriber.class);
-    queued.freedBytes = subscriber == null ? 0 : subscriber.heldBytes();
+    if (!QueuedSubscriptions.of(session, transaction)
+        .trySubscribe(broker, topic, queued.arguments())) {
+      throw CommandException.ofLimit(TOO_MANY);
+    }
   }
 
   @Override

@@ -73,6 +73,11 @@ final class Subscriber implements SessionFeature {
     return names.getOrDefault(subject.topic(), Set.of()).contains(subject.name());
   }
 
+  /** Its subscriptions of this kind, which the caller must not modify. */
+  Set<String> namesOf(Topic topic) {
+    return names.getOrDefault(topic, Set.of());
+  }
+
   /** See {@link Reservations#add}. */
   byte[][] reserve(Topic topic, byte[][] argv) {
     if (reservations == null) {

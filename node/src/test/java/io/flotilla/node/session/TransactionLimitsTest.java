@@ -152,6 +152,7 @@ final class TransactionLimitsTest {
     client.call("HELLO 3");
     client.call("SUBSCRIBE 1" + name);
 
+    assertThat(exec(List.of("UNSUBSCRIBE other", "SUBSCRIBE 2" + name))).startsWith(ABORT);
     assertThat(exec(List.of("UNSUBSCRIBE", "SUBSCRIBE 2" + name))).doesNotContain("error");
   }
 
