@@ -27,7 +27,9 @@ public abstract sealed class LaunchedCluster implements AutoCloseable
       Map.of("raft.election-min-millis", "4000", "raft.election-max-millis", "5000");
 
   final Map<String, String> settings = new TreeMap<>();
-  Duration timeout = TestTimeouts.WAIT;
+
+  /** Two clusters without startup caches can take longer than one wait to start on two cores. */
+  Duration timeout = TestTimeouts.WAIT.multipliedBy(2);
 
   private final Path directory;
   private final int nodes;

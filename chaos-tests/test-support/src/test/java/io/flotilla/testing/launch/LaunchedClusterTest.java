@@ -28,7 +28,7 @@ final class LaunchedClusterTest {
       cluster.set(Map.of("a", "b"));
 
       assertThat(cluster.up()).contains("--nodes=3", "--shards 2", "--set a=b");
-      assertThat(cluster.up()).isEqualTo("up --timeout=90s\n");
+      assertThat(cluster.up()).isEqualTo("up --timeout=180s\n");
     }
   }
 
