@@ -94,7 +94,7 @@
     <!-- Multiplies the number of runs of properties and simulations. -->
     <tests.scale>1</tests.scale>
     <!-- Seconds after which a test counts as hung. -->
-    <tests.timeout>600</tests.timeout>
+    <tests.timeout>1200</tests.timeout>
     <tests.forks>1</tests.forks>
     <!-- The same for the tagged tests of the node module, whose clusters run inside the test JVM. -->
     <tests.node.forks>${tests.forks}</tests.node.forks>

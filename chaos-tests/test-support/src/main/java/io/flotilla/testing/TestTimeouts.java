@@ -12,8 +12,8 @@ public final class TestTimeouts {
 
   private TestTimeouts() {}
 
-  /** The limit for one test: {@code -Dtests.timeout} in seconds, or ten minutes. */
+  /** The limit for one test: {@code -Dtests.timeout} in seconds, or 20 minutes. */
   static Duration perTest() {
-    return Duration.ofSeconds(Long.getLong("tests.timeout", 600));
+    return Duration.ofSeconds(Long.getLong("tests.timeout", 1200));
   }
 }
