@@ -92,12 +92,12 @@ final class TransactionLimitsTest {
   @MethodSource("growths")
   void transactionsRunWholeUntilTheHeapIsFull(IntFunction<String> growth) {
     node.cluster.pool.resize(12 << 20);
-    int whole = 0;
+    int whole = -1;
     String reply;
-    while (!(reply = exec(List.of(growth.apply(2 * whole), growth.apply(2 * whole + 1))))
-        .contains("error")) {
+    do {
       whole++;
-    }
+      reply = exec(List.of(growth.apply(2 * whole), growth.apply(2 * whole + 1)));
+    } while (!reply.contains("error"));
 
     assertThat(reply).startsWith(ABORT + "OOM this change needs");
     assertThat(whole).isPositive();
