@@ -6,6 +6,7 @@ import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.NodeCommand.ReplyCallback;
 import io.flotilla.node.session.Session;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.function.BiConsumer;
 import java.util.function.Function;
 
 /**
@@ -37,25 +38,28 @@ public final class MetadataCommand implements CommandRunner {
 
   /** Binds a command that may exceed a limit. */
   public static void bind(Bindings bindings, String name, ClusterAccess cluster, Change change) {
+    bind(bindings, name, new MetadataCommand(cluster, change), MetadataTrial::add);
+  }
+
+  private static void bind(
+      Bindings bindings,
+      String name,
+      MetadataCommand command,
+      BiConsumer<MetadataTrial, Function<ClusterAccess, Reply>> addToTrial) {
     bindings
-        .run(name, new MetadataCommand(cluster, change))
+        .run(name, command)
         .beforeExec(
             name,
             (session, queued, transaction) ->
-                MetadataTrial.of(session, transaction, cluster)
-                    .add(change.prepare(session, queued, transaction.database())));
+                addToTrial.accept(
+                    MetadataTrial.of(session, transaction, command.cluster),
+                    command.change.prepare(session, queued, transaction.database())));
   }
 
   /** Binds a command that only deletes. */
   public static void bindDeletion(
       Bindings bindings, String name, ClusterAccess cluster, Change change) {
-    bindings
-        .run(name, new MetadataCommand(cluster, change))
-        .beforeExec(
-            name,
-            (session, queued, transaction) ->
-                MetadataTrial.of(session, transaction, cluster)
-                    .addDeletion(change.prepare(session, queued, transaction.database())));
+    bind(bindings, name, new MetadataCommand(cluster, change), MetadataTrial::addDeletion);
   }
 
   @Override

@@ -9,6 +9,7 @@ import io.flotilla.statemachine.reply.Reply;
 import java.time.Duration;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.ReentrantLock;
 import java.util.function.Consumer;
 import java.util.function.Function;
@@ -19,7 +20,11 @@ import java.util.function.Supplier;
  * before the transaction has any effect. Their memory stays claimed until it ends.
  */
 public final class MetadataTrial implements TransactionLimits.Part {
+  /** Limits the wait for a trial's turn. The trial itself is faster than the changes it tries. */
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
+
+  private static final Reply BUSY =
+      Reply.error("TRYAGAIN Other transactions are changing users, functions or search indexes");
 
   /** Only one trial holds a copy of the metadata at a time. */
   private static final ReentrantLock COPY_LOCK = new ReentrantLock(true);
@@ -84,12 +89,26 @@ public final class MetadataTrial implements TransactionLimits.Part {
   }
 
   private Reply run() {
-    var unused = new MetadataEditor(cluster).latest(new RetryBudget(TIMEOUT));
-    COPY_LOCK.lock();
+    RetryBudget budget = new RetryBudget(TIMEOUT);
+    var unused = new MetadataEditor(cluster).latest(budget);
+    if (!tryLock(budget)) {
+      return BUSY;
+    }
     try {
-      return claim.call(() -> tryChanges(new ScratchCluster(cluster.metadata(), cluster.memory())));
+      return changes.isEmpty() // Its connection has closed.
+          ? BUSY
+          : claim.call(() -> tryChanges(new ScratchCluster(cluster.metadata(), cluster.memory())));
     } finally {
       COPY_LOCK.unlock();
+    }
+  }
+
+  private static boolean tryLock(RetryBudget budget) {
+    try {
+      return COPY_LOCK.tryLock(budget.remaining().toNanos(), TimeUnit.NANOSECONDS);
+    } catch (InterruptedException stopping) {
+      Thread.currentThread().interrupt();
+      return false;
     }
   }
 

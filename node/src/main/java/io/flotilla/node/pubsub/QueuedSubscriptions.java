@@ -3,12 +3,14 @@ package io.flotilla.node.pubsub;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.TransactionLimits;
 import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.reply.Reply;
 import java.util.EnumMap;
 import java.util.EnumSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Follows a connection's subscriptions through a transaction, to check that each command fits. */
@@ -55,6 +57,13 @@ final class QueuedSubscriptions implements TransactionLimits.Part {
       cleared.add(topic);
       changed.remove(topic);
     }
+  }
+
+  /** Drops the names, which have no reservation, before the transaction waits for anything. */
+  @Override
+  public void finish(Consumer<Reply> callback) {
+    changed.clear();
+    callback.accept(Reply.OK);
   }
 
   private void set(Topic topic, String name, boolean subscribed) {

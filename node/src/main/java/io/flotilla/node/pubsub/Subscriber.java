@@ -70,7 +70,7 @@ final class Subscriber implements SessionFeature {
   }
 
   boolean has(Subject subject) {
-    return names.getOrDefault(subject.topic(), Set.of()).contains(subject.name());
+    return namesOf(subject.topic()).contains(subject.name());
   }
 
   /** Its subscriptions of this kind, which the caller must not modify. */

@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import io.flotilla.node.heap.MemoryUse;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.command.CommandFlag;
+import io.flotilla.testing.TestTimeouts;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -119,6 +121,27 @@ final class TransactionLimitsTest {
 
       assertThat(exec(List.of("ACL SETUSER a", "ACL SETUSER b"))).isEqualTo("[1, OK, OK, 2]");
       assertThat(client.call("ACL SETUSER c")).contains("OOM");
+    }
+  }
+
+  @Test
+  void checkDoesNotWaitForeverBehindAnother() {
+    CompletableFuture<Boolean> started = new CompletableFuture<>();
+    CompletableFuture<Long> stalled = new CompletableFuture<>();
+    node.cluster.memory().track(() -> started.complete(true) ? stalled.join() : 0);
+    try (RespClient first = node.connect()) {
+      first.expect("MULTI", "OK").expect("ACL SETUSER a", "QUEUED").expect("PING", "QUEUED");
+      CompletableFuture<String> firstReply =
+          CompletableFuture.supplyAsync(() -> first.call("EXEC"), Thread::startVirtualThread);
+      assertThat(started).succeedsWithin(TestTimeouts.WAIT);
+      try {
+        assertThat(exec(List.of("ACL SETUSER b"))).startsWith(ABORT + "TRYAGAIN");
+      } finally {
+        stalled.complete(0L);
+      }
+
+      assertThat(firstReply).succeedsWithin(TestTimeouts.WAIT).isEqualTo("[OK, PONG]");
+      assertThat(exec(List.of("ACL SETUSER b"))).isEqualTo("[1, OK, 2]");
     }
   }
 
