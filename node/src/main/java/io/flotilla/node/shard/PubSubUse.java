@@ -27,6 +27,16 @@ record PubSubUse(boolean counts, boolean lists, List<String> literals) {
   private static final Pattern LITERAL =
       Pattern.compile("(?i)publish['\"]\\s*+,\\s*+['\"]([^'\"\\\\]{1,128}+)['\"]");
 
+  /** A map's entry with its digest, this record and its list. */
+  private static final int ENTRY_BYTES = 192;
+
+  private static final int LITERAL_BYTES = 56;
+
+  /** The memory that remembering it for a script takes. */
+  long heapBytes() {
+    return ENTRY_BYTES + literals.stream().mapToLong(each -> LITERAL_BYTES + each.length()).sum();
+  }
+
   static PubSubUse of(byte[] source) {
     String text = Ascii.text(source);
     String lowerCase = text.toLowerCase(Locale.ROOT);

@@ -18,6 +18,7 @@ final class ReplicaReservations {
   private final ShardStateMachine machine;
   private final BlockedRequests blocked;
   private final ReplyRecording recording;
+  private final SubscriberCounter subscribers;
   private final LocalShards node;
   private final MemoryPool pool;
   private final Reservation waiters;
@@ -32,8 +33,10 @@ final class ReplicaReservations {
       ShardStateMachine machine,
       BlockedRequests blocked,
       ReplyRecording recording,
+      SubscriberCounter subscribers,
       LocalShards node) {
     this.recording = recording;
+    this.subscribers = subscribers;
     this.blocked = blocked;
     this.machine = machine;
     this.node = node;
@@ -74,6 +77,8 @@ final class ReplicaReservations {
     return machine.scriptBytes()
         + machine.forecastBytes()
         + recording.bytes()
+        + subscribers.bytes()
+        + machine.unarchivedFlushBytes()
         + machine.transactions().scratchBytes();
   }
 

@@ -203,10 +203,11 @@ public final class ShardReplica implements ReplicatedStateMachine, LocalShard {
     this.clockReset = new ClockReset(this, machine);
     this.freezer = new SlotFreezer(this, loop, machine, node.clocks.nanoTime());
     this.blocked = new BlockedRequests(new Withdrawals(proposer::propose, machine::featureLevel));
-    this.reservations = new ReplicaReservations(machine, blocked, recording, node);
     machine.effects().setListener(blocked::onEffect);
     this.events =
         new ShardEventPublisher(log.group(), machine, node.subscribers, node.caches, blocked::find);
+    this.reservations =
+        new ReplicaReservations(machine, blocked, recording, events.subscriberCounter, node);
     events.setScriptCallListener(node.scriptCallListener);
     events.onLocalScript = new ScriptReplicator(this, machine)::propose;
     machine.observer(events);

@@ -19,6 +19,7 @@ import java.util.SortedMap;
 import java.util.TreeMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 
 /**
  * Counts the subscribers for the scripts of a batch (see {@link SubscriberCounts}).
@@ -63,6 +64,9 @@ final class SubscriberCounter {
 
   /** The scripts that have run, by SHA1. */
   private final Map<String, PubSubUse> uses = new ConcurrentHashMap<>();
+
+  /** Approximate, if a script is remembered while the map is cleared. */
+  private final AtomicLong useBytes = new AtomicLong();
 
   private final AtomicInteger distrustedBatches = new AtomicInteger();
 
@@ -130,9 +134,17 @@ final class SubscriberCounter {
     if (hasSubscribers() && !uses.containsKey(sha1)) {
       if (uses.size() >= ShardStateMachine.MAX_CACHED_SCRIPTS) {
         uses.clear();
+        useBytes.set(0);
       }
-      uses.put(sha1, PubSubUse.of(source));
+      PubSubUse use = PubSubUse.of(source);
+      uses.put(sha1, use);
+      useBytes.addAndGet(use.heapBytes());
     }
+  }
+
+  /** The memory of the remembered scripts. */
+  long bytes() {
+    return useBytes.get();
   }
 
   /**

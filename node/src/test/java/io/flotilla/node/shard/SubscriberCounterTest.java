@@ -49,6 +49,16 @@ final class SubscriberCounterTest {
   }
 
   @Test
+  void rememberedChannelsAreCountedOnce() {
+    byte[] source = Ascii.bytes("redis.call('publish', '" + "c".repeat(128) + "', 'b')");
+    counter.remember("ab", source);
+    long bytes = counter.bytes();
+    counter.remember("ab", source);
+
+    assertThat(counter.bytes()).isEqualTo(bytes).isGreaterThan(128);
+  }
+
+  @Test
   void countsStayWithinTheEntryLimit() {
     BatchItem exec =
         new BatchItem.Transaction(List.of(), List.<byte[][]>of(argv("FCALL f 0 news")));

@@ -30,6 +30,9 @@ final class ArchiveProgress implements SnapshotHeaderSection {
    */
   static final int MAX_FLUSHES_PER_DATABASE = 256;
 
+  /** A flush with its step, whose transaction ID is a string. */
+  private static final int FLUSH_BYTES = 256;
+
   private static final int ALL_DATABASES = -1;
 
   private final Map<Integer, Deque<Flush>> flushesByDatabase = new TreeMap<>();
@@ -45,6 +48,15 @@ final class ArchiveProgress implements SnapshotHeaderSection {
 
   boolean isOn() {
     return on;
+  }
+
+  /** The approximate memory of the flushes. */
+  long bytes() {
+    long flushes = 0;
+    for (Deque<Flush> each : flushesByDatabase.values()) {
+      flushes += each.size();
+    }
+    return FLUSH_BYTES * flushes;
   }
 
   void apply(LogEntry.Archived entry, long entryIndex) {

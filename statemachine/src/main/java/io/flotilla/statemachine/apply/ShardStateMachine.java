@@ -825,6 +825,11 @@ public final class ShardStateMachine {
     return forecast.bytes();
   }
 
+  /** The approximate memory of the flushes that the archive has not confirmed. */
+  public long unarchivedFlushBytes() {
+    return state.archive.bytes();
+  }
+
   /** Statistics on the cached scripts and functions. */
   public ScriptCounts scriptCounts() {
     return ScriptCounts.of(state);
