@@ -116,16 +116,30 @@ final class FullRestartTest {
       throws IOException {
     load.awaitProgress(NODES);
     try (RespSocket socket = connect(cluster)) {
-      for (String key : keys) {
-        String reply =
-            await()
-                .pollInSameThread()
-                .pollDelay(Duration.ZERO)
-                .until(() -> socket.call("STRLEN", key), each -> !each.startsWith("-"));
-        assertThat(reply).as("length of %s", key).isEqualTo(":" + VALUE_BYTES);
+      for (int from = 0; from < keys.size(); from += BATCH_KEYS) {
+        List<String> batch = keys.subList(from, Math.min(keys.size(), from + BATCH_KEYS));
+        await().pollInSameThread().pollDelay(Duration.ZERO).until(() -> hasLengths(socket, batch));
       }
     }
     return keys;
+  }
+
+  /** Fails for a wrong length, and returns false if any reply was an error. */
+  private static boolean hasLengths(RespSocket socket, List<String> keys) throws IOException {
+    for (String key : keys) {
+      socket.write("STRLEN", key);
+    }
+    socket.flush();
+    boolean isComplete = true;
+    for (String key : keys) {
+      String reply = socket.read();
+      if (reply.startsWith("-")) {
+        isComplete = false;
+      } else {
+        assertThat(reply).as("length of %s", key).isEqualTo(":" + VALUE_BYTES);
+      }
+    }
+    return isComplete;
   }
 
   private static RespSocket connect(SmallHeapCluster cluster) throws IOException {
