@@ -41,8 +41,8 @@ public record HeapCapacity(long thresholdBytes, long logBytes) {
   }
 
   /**
-   * The data at which the node rejects writes. Many logs are rarely all full, so their reserve is
-   * capped; the measured heap covers the rest.
+   * The data at which the node rejects writes. The reserve for many logs is capped, because their
+   * segments shrink to fit {@link HeapShare#LOG_CACHES}.
    */
   public long admissibleBytes(int shards) {
     long maxReserve = Math.max(logBytes, thresholdBytes / MIN_HEAP_DIVISOR);

@@ -32,6 +32,9 @@ public enum HeapShare {
   /** A log segment. Each replica keeps two, for which the limit on data leaves space. */
   LOG_SEGMENT(Scope.ITEM, 64),
 
+  /** The cached segments of all replicas, which are smaller if there are many. */
+  LOG_CACHES(Scope.ITEM, 6),
+
   /** An uploaded object. Five uploads with four copies each take under 8% of the heap. */
   ARCHIVE_OBJECT(Scope.ITEM, 256),
 

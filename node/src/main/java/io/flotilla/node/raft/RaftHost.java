@@ -27,6 +27,7 @@ import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.ServerSocket;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
@@ -369,14 +370,24 @@ public final class RaftHost implements AutoCloseable {
    * one per group for ever. Returns their number. May block.
    */
   public int evictConsumedSegments() {
-    int evicted = 0;
+    return openLogs().stream().mapToInt(SegmentedRaftLog::evictConsumedSegments).sum();
+  }
+
+  /** Sizes the segments of all logs by their number, so that their caches fit in the heap. */
+  public void resizeSegments() {
+    long segmentBytes = settings.segmentBytes(replicas.size());
+    openLogs().forEach(each -> each.setSegmentMaxSize(segmentBytes));
+  }
+
+  private List<SegmentedRaftLog> openLogs() {
+    List<SegmentedRaftLog> logs = new ArrayList<>();
     for (Replica replica : replicas.values()) {
       RaftServer.Division d = replica.division();
       if (d != null && !replica.isClosing() && d.getRaftLog() instanceof SegmentedRaftLog raftLog) {
-        evicted += raftLog.evictConsumedSegments();
+        logs.add(raftLog);
       }
     }
-    return evicted;
+    return logs;
   }
 
   /** A group's disk usage on this node. Accesses the file system, so it may block. */

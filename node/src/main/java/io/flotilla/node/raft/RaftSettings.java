@@ -22,6 +22,7 @@ import java.time.Duration;
  *     may be raised, but not lowered below an entry already in a log
  * @param segmentBytes the size at which a log segment is rolled; the unit of purging
  * @param logCacheBytesMax how much of each group's log is cached in memory for lagging followers
+ * @param allLogCachesBytesMax what two segments of every group may take together
  * @param snapshotLogBytes a snapshot is taken when the log has grown by this much, or by {@code
  *     snapshotLogPercent} of the last snapshot's size if that is larger
  * @param snapshotEntries a snapshot is taken after this many entries, which limits replay on
@@ -44,6 +45,7 @@ public record RaftSettings(
     int entryBytesMax,
     long segmentBytes,
     long logCacheBytesMax,
+    long allLogCachesBytesMax,
     long snapshotLogBytes,
     int snapshotLogPercent,
     long snapshotEntries,
@@ -119,6 +121,7 @@ public record RaftSettings(
         9 * MIB,
         20L * MIB,
         32L * MIB,
+        Long.MAX_VALUE,
         64L * MIB,
         50,
         1_000_000,
@@ -126,6 +129,11 @@ public record RaftSettings(
         64L * MIB,
         true,
         64L * MIB);
+  }
+
+  /** The size at which segments are rolled on a node with this many groups. */
+  long segmentBytes(int groups) {
+    return Math.min(segmentBytes, Math.max(MIB, allLogCachesBytesMax / 2 / Math.max(1, groups)));
   }
 
   /** These settings with other election timeouts. */

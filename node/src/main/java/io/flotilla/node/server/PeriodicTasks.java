@@ -189,6 +189,8 @@ final class PeriodicTasks {
         FALLBACK_PERIOD,
         "evicting log segments",
         member.raft()::evictConsumedSegments);
+    tasks.every(
+        HOUSEKEEPING_PERIOD, FALLBACK_PERIOD, "sizing log segments", member.raft()::resizeSegments);
     tasks.every(HOUSEKEEPING_PERIOD, "counting commands", sessions::tick);
     tasks.every(
         FormationGuard.PROBE_PERIOD,

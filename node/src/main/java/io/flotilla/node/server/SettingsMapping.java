@@ -92,6 +92,7 @@ public final class SettingsMapping {
   static RaftSettings raftSettings(NodeConfig config, Membership cluster) {
     int entryBytes = entryBytesMax(config, cluster);
     RaftSettings defaults = RaftSettings.defaults();
+    HeapPlan heap = HeapPlan.ofProcess();
     return new RaftSettings(
         switch (config.of(ConfigKeys.RAFT_TRANSPORT)) {
           case LINKS -> RaftSettings.Transport.LINKS;
@@ -103,8 +104,9 @@ public final class SettingsMapping {
         defaults.firstElectionTimeoutMax(),
         Duration.ofMillis(config.of(ConfigKeys.RAFT_FOLLOWER_BATCH_MILLIS)),
         entryBytes,
-        segmentBytes(entryBytes, HeapPlan.ofProcess().heapBytes()),
+        segmentBytes(entryBytes, heap.heapBytes()),
         Math.max(defaults.logCacheBytesMax(), 2L * entryBytes),
+        heap.bytes(HeapShare.LOG_CACHES),
         (long) config.of(ConfigKeys.SNAPSHOT_LOG_MEBIBYTES) << 20,
         config.of(ConfigKeys.SNAPSHOT_LOG_PERCENT),
         config.of(ConfigKeys.SNAPSHOT_EVERY_ENTRIES),

@@ -74,6 +74,7 @@ final class HeapPlanTest {
       case FORWARDED_REPLY -> "The reply to one forwarded read";
       case IMPORTED_STRING -> "One imported string";
       case LOG_SEGMENT -> "One log segment";
+      case LOG_CACHES -> "Two segments of every log, each of at least 1 MiB";
       case ARCHIVE_OBJECT -> "One archive object";
       case RECOVERY_PREFETCH -> "Objects that one recovery loads in advance";
     };

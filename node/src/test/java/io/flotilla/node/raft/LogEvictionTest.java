@@ -47,6 +47,27 @@ final class LogEvictionTest {
     }
   }
 
+  @Test
+  void segmentsShrinkWithTheNumberOfGroups(@TempDir Path directory) throws Exception {
+    RaftSettings settings =
+        RaftCluster.stable().withSegmentBytes(2 << 20).withAllLogCachesBytesMax(4 << 20);
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, settings)) {
+      RaftHost host = cluster.host(cluster.nodes().getFirst());
+      GroupId first = cluster.createGroup();
+      host.resizeSegments();
+      for (int i = 0; i < 40; i++) {
+        cluster.write(first, "x".repeat(40_000));
+      }
+      assertThat(host.evictConsumedSegments()).as("one group has whole segments").isZero();
+
+      GroupId unused = cluster.createGroup();
+      host.resizeSegments();
+      cluster.write(first, "x");
+
+      await().until(() -> host.evictConsumedSegments() == 1);
+    }
+  }
+
   /** Segments accumulate while the eviction thread is delayed. */
   @Test
   void absentFollowerKeepsNoBacklogOnTheHeap(@TempDir Path directory) throws Exception {
