@@ -20,7 +20,7 @@ import java.util.function.Supplier;
  * before the transaction has any effect. Their memory stays claimed until it ends.
  */
 public final class MetadataTrial implements TransactionLimits.Part {
-  /** Limits the wait for a trial's turn. The trial itself is faster than the changes it tries. */
+  /** Limits each wait. A running trial needs no limit: it is faster than the changes it tries. */
   private static final Duration TIMEOUT = Duration.ofSeconds(5);
 
   private static final Reply BUSY =
@@ -89,9 +89,8 @@ public final class MetadataTrial implements TransactionLimits.Part {
   }
 
   private Reply run() {
-    RetryBudget budget = new RetryBudget(TIMEOUT);
-    var unused = new MetadataEditor(cluster).latest(budget);
-    if (!tryLock(budget)) {
+    var unused = new MetadataEditor(cluster).latest(new RetryBudget(TIMEOUT));
+    if (!tryLock()) {
       return BUSY;
     }
     try {
@@ -103,9 +102,9 @@ public final class MetadataTrial implements TransactionLimits.Part {
     }
   }
 
-  private static boolean tryLock(RetryBudget budget) {
+  private static boolean tryLock() {
     try {
-      return COPY_LOCK.tryLock(budget.remaining().toNanos(), TimeUnit.NANOSECONDS);
+      return COPY_LOCK.tryLock(TIMEOUT.toNanos(), TimeUnit.NANOSECONDS);
     } catch (InterruptedException stopping) {
       Thread.currentThread().interrupt();
       return false;
