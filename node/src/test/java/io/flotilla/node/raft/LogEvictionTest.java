@@ -68,6 +68,20 @@ final class LogEvictionTest {
     }
   }
 
+  @Test
+  void entryThatExceedsASegmentGetsItsOwn(@TempDir Path directory) throws Exception {
+    try (RaftCluster cluster = RaftCluster.ofJournals(directory, 1, RaftCluster.stable())) {
+      NodeId node = cluster.nodes().getFirst();
+      GroupId group = cluster.createGroup();
+      cluster.write(group, "small");
+      ((SegmentedRaftLog) cluster.division(node, group).getRaftLog()).setSegmentMaxSize(10_000);
+
+      cluster.write(group, "x".repeat(40_000));
+
+      await().until(() -> cluster.host(node).evictConsumedSegments() == 1);
+    }
+  }
+
   /** Segments accumulate while the eviction thread is delayed. */
   @Test
   void absentFollowerKeepsNoBacklogOnTheHeap(@TempDir Path directory) throws Exception {

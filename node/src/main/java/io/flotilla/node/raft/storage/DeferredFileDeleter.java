@@ -31,6 +31,9 @@ public final class DeferredFileDeleter {
   /** Poll interval while waiting for Ratis to delete the originals. */
   private static final Duration POLL_INTERVAL = Duration.ofMillis(20);
 
+  /** A pause after each small segment would free them more slowly than a shard writes them. */
+  static final int BYTES_PER_PAUSE = 8 << 20;
+
   private final Path log;
   private final Path linkDirectory;
 
@@ -97,13 +100,14 @@ public final class DeferredFileDeleter {
    * Deletes each hard link once its original is gone or the timeout has expired.
    *
    * @param timeout the total time to wait for Ratis to delete the originals
-   * @param pause the pause after each deletion
+   * @param pause the pause after each {@link #BYTES_PER_PAUSE}
    * @param canceled whether to stop; the remaining links are deleted when the group is next opened
    */
   public synchronized void deleteLinks(
       Duration timeout, Duration pause, BooleanSupplier canceled, Sleeper sleeper)
       throws IOException, InterruptedException {
     Duration left = timeout;
+    long bytesSincePause = 0;
     for (Path name : DurableFiles.list(linkDirectory)) {
       while (Files.exists(log.resolve(name.getFileName())) && left.isPositive()) {
         if (canceled.getAsBoolean()) {
@@ -115,8 +119,20 @@ public final class DeferredFileDeleter {
       if (canceled.getAsBoolean()) {
         return;
       }
+      bytesSincePause += sizeOf(name);
       SnapshotDeletion.delete(name);
-      sleeper.sleep(pause);
+      if (bytesSincePause >= BYTES_PER_PAUSE) {
+        bytesSincePause = 0;
+        sleeper.sleep(pause);
+      }
+    }
+  }
+
+  private static long sizeOf(Path file) throws IOException {
+    try {
+      return Files.size(file);
+    } catch (NoSuchFileException e) {
+      return 0; // deleted with its group
     }
   }
 

@@ -52,6 +52,8 @@ class DeferredFileDeleterTest {
 
   @Test
   void linksAreDeletedAfterOriginalsWithPauses() throws Exception {
+    grow("log_0-9", DeferredFileDeleter.BYTES_PER_PAUSE);
+    grow("log_10-19", DeferredFileDeleter.BYTES_PER_PAUSE);
     deleter.linkUpTo(19);
     List<Duration> pauses = new ArrayList<>();
     deleter.deleteLinks(
@@ -69,6 +71,24 @@ class DeferredFileDeleterTest {
         });
     assertThat(names(linkDirectory)).isEmpty();
     assertThat(pauses).filteredOn(PAUSE::equals).hasSize(2);
+  }
+
+  @Test
+  void smallSegmentsShareOnePause() throws Exception {
+    for (String name : List.of("log_0-9", "log_10-19", "log_20-29")) {
+      grow(name, DeferredFileDeleter.BYTES_PER_PAUSE / 2);
+    }
+    deleter.linkUpTo(29);
+    List<Duration> pauses = new ArrayList<>();
+
+    deleter.deleteLinks(Duration.ZERO, PAUSE, () -> false, pauses::add);
+
+    assertThat(names(linkDirectory)).isEmpty();
+    assertThat(pauses).containsExactly(PAUSE);
+  }
+
+  private void grow(String segment, int bytes) throws IOException {
+    Files.write(log.resolve(segment), new byte[bytes]);
   }
 
   @Test
