@@ -122,6 +122,11 @@ final class LeafSequence {
     int size;
     long records;
 
+    /** A copy shares these arrays until it changes them, because most writes change no key. */
+    boolean sharesCounts;
+
+    boolean sharesKeys;
+
     Branch(Object owner) {
       this.owner = owner;
       leaves = new Leaf[1];
@@ -134,8 +139,24 @@ final class LeafSequence {
       size = other.size;
       records = other.records;
       leaves = Arrays.copyOf(other.leaves, size);
-      counts = Arrays.copyOf(other.counts, size);
-      keys = Arrays.copyOf(other.keys, size);
+      counts = other.counts;
+      keys = other.keys;
+      sharesCounts = true;
+      sharesKeys = true;
+    }
+
+    void update(int position, int count, long key) {
+      if (count != counts[position]) {
+        counts = sharesCounts ? Arrays.copyOf(counts, leaves.length) : counts;
+        sharesCounts = false;
+        records += count - counts[position];
+        counts[position] = count;
+      }
+      if (key != keys[position]) {
+        keys = sharesKeys ? Arrays.copyOf(keys, leaves.length) : keys;
+        sharesKeys = false;
+        keys[position] = key;
+      }
     }
 
     Leaf at(int position) {
@@ -151,6 +172,7 @@ final class LeafSequence {
       if (size == leaves.length) {
         resize(size + size / 4 + 2);
       }
+      assert !sharesCounts && !sharesKeys : "a copy has no free places, so it has been resized";
       System.arraycopy(leaves, position, leaves, position + 1, size - position);
       System.arraycopy(counts, position, counts, position + 1, size - position);
       System.arraycopy(keys, position, keys, position + 1, size - position);
@@ -162,6 +184,9 @@ final class LeafSequence {
     }
 
     void remove(int position) {
+      if (sharesCounts || sharesKeys) {
+        resize(size);
+      }
       records -= counts[position];
       size--;
       System.arraycopy(leaves, position + 1, leaves, position, size - position);
@@ -199,6 +224,8 @@ final class LeafSequence {
       leaves = Arrays.copyOf(leaves, capacity);
       counts = Arrays.copyOf(counts, capacity);
       keys = Arrays.copyOf(keys, capacity);
+      sharesCounts = false;
+      sharesKeys = false;
     }
   }
 
@@ -458,11 +485,8 @@ final class LeafSequence {
     }
     Branch branch = writableBranch(position >>> LEAF_BITS);
     int leaf = position & LEAF_MASK;
-    int growth = branch.at(leaf).count - branch.counts[leaf];
-    branch.counts[leaf] += growth;
-    branch.keys[leaf] = key;
-    branch.records += growth;
-    records += growth;
+    records += branch.at(leaf).count - branch.counts[leaf];
+    branch.update(leaf, branch.at(leaf).count, key);
     updateRoot(position >>> LEAF_BITS);
     resized(branch.at(leaf));
   }

@@ -248,7 +248,7 @@ public final class SetValue implements Value {
       }
       convertToLarge();
     }
-    return large().put(member, NO_PAYLOAD);
+    return large().putIfAbsent(member, NO_PAYLOAD);
   }
 
   private boolean addTo(IntSet set, byte[] member, EncodingLimits limits) {

@@ -115,6 +115,42 @@ class SetValueTest {
     assertThat(longMember.encoding()).isEqualTo("hashtable");
   }
 
+  @Test
+  void addingAnExistingMemberCopiesNothing() {
+    SetValue set = SetValue.empty(HASH, SetValue.Form.SMALL);
+    for (int i = 0; i < 1000; i++) {
+      set.add(Ascii.bytes("m" + i), LIMITS);
+    }
+    List<Long> copies = new ArrayList<>();
+    Checkpoint unused = set.checkpoint(copies::add);
+
+    assertThat(set.add(Ascii.bytes("m1"), LIMITS)).isFalse();
+    assertThat(copies).isEmpty();
+    assertThat(set.add(Ascii.bytes("new"), LIMITS)).isTrue();
+    assertThat(copies).isNotEmpty();
+  }
+
+  /** Long members have leaves of their own, so the first write can add or remove a whole leaf. */
+  @Property(tries = 20)
+  void firstWriteAfterACopyLeavesItUnchanged(@ForAll long seed) {
+    Random random = new Random(seed);
+    SetValue set = SetValue.empty(HASH, SetValue.Form.SMALL);
+    for (int step = 0; step < 400; step++) {
+      SetValue copy = set.copy();
+      List<String> before = members(copy);
+      int number = random.nextInt(40);
+      byte[] member = Ascii.bytes(number + "x".repeat(number % 4 == 0 ? 9000 : 300));
+
+      if (!set.remove(member)) {
+        set.add(member, LIMITS);
+      }
+
+      set.validate();
+      copy.validate();
+      assertThat(members(copy)).isEqualTo(before);
+    }
+  }
+
   @Property(tries = 50)
   void scanReturnsStableMembers(@ForAll long seed) {
     Random random = new Random(seed);
