@@ -185,7 +185,7 @@ final class ShardMessagesTest {
   }
 
   @Test
-  void onlyArgumentsAndLiteralsAreCountedAmongManyChannels() {
+  void subscribersAreCountedAmongManyChannels() {
     for (int i = 0; i < 600; i++) {
       listener.call("SUBSCRIBE c" + i);
     }
@@ -194,9 +194,8 @@ final class ShardMessagesTest {
         .expect("EVAL return(redis.call('pubsub','numsub',KEYS[1])) 1 a", "[\"a\", 0]")
         .expect("EVAL return(redis.call('publish','c8','x')) 1 a", "1")
         .expect("EVAL return(redis.call('publish','c'..ARGV[1],'x')) 1 a 9", "1")
-        .expect("EVAL return(#redis.call('pubsub','channels')) 1 a", "600");
-    assertThat(writer.call("EVAL return(redis.call('pubsub','numsub','c8')) 1 a"))
-        .contains("were not counted");
+        .expect("EVAL return(#redis.call('pubsub','channels')) 1 a", "600")
+        .expect("EVAL return(redis.call('pubsub','numsub','c8')) 1 a", "[\"c8\", 1]");
     listener.expectNext("[\"message\", \"c7\", \"x\"]").expectNext("[\"message\", \"c8\", \"x\"]");
   }
 
@@ -219,9 +218,11 @@ final class ShardMessagesTest {
   @Test
   void scriptNeverGetsAPartialListOfChannels() {
     listener.call("SUBSCRIBE " + "c".repeat(100_000));
+    writer.expect("EVAL return(#redis.call('pubsub','channels')) 1 a", "1");
+    listener.call("SUBSCRIBE " + "d".repeat(400_000));
     assertThat(writer.call("EVAL return(#redis.call('pubsub','channels')) 1 a"))
         .contains("too many");
-    writer.expect("EVAL_RO return(#redis.call('pubsub','channels')) 1 a", "1");
+    writer.expect("EVAL_RO return(#redis.call('pubsub','channels')) 1 a", "2");
   }
 
   @Test

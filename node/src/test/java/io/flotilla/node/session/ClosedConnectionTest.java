@@ -71,8 +71,10 @@ final class ClosedConnectionTest {
     CompletableFuture<Boolean> resumed = new CompletableFuture<>();
     node.cluster.proposer =
         entry -> {
-          started.complete(true);
-          resumed.join();
+          if (entry.hasPutUser()) { // The check before the transaction proposes a barrier.
+            started.complete(true);
+            resumed.join();
+          }
           return node.cluster.commit(entry);
         };
     client.expect("SET long " + TEXT, "OK");

@@ -39,6 +39,8 @@ import org.jspecify.annotations.Nullable;
  * test releases them.
  */
 public final class InMemoryShard implements LocalShard {
+  private static final int ENTRY_BYTES = 1 << 20;
+
   private final GroupId group;
   private final ShardStateMachine machine;
   private final ShardEventPublisher events;
@@ -281,14 +283,26 @@ public final class InMemoryShard implements LocalShard {
           ? Reply.error("ERR a deadline lies ahead")
           : request.stamped(reply, machine);
     }
+    Reply reply = applyLogged(item, request.usesKeys(), /* isRetry= */ false);
+    return reply instanceof Reply.Deferred
+        ? applyLogged(item, request.usesKeys(), /* isRetry= */ true)
+        : reply;
+  }
+
+  /** Like a leader, it lists as many subscribers as fit when it retries a script. */
+  private Reply applyLogged(BatchItem item, boolean usesKeys, boolean isRetry) {
     BatchId id = new BatchId(new NodeId("a".repeat(40)), 1, index);
     SubscriberCounts counts =
         events.subscriberCounter.hasSubscribers()
-            ? events.subscriberCounter.count(List.of(item), Long.MAX_VALUE, false)
+            ? events.subscriberCounter.count(List.of(item), ENTRY_BYTES, isRetry)
             : SubscriberCounts.NONE;
     ReplyRecorder recorder =
         machine.recorder(EntryBudget.UNLIMITED, nowMillis * 1000, Long.MAX_VALUE);
-    recorder.add(item, true, request.usesKeys());
+    if (isRetry) {
+      recorder.addRetry(item, true, usesKeys);
+    } else {
+      recorder.add(item, true, usesKeys);
+    }
     LogEntry entry =
         new LogEntry.Batch(id, nowMillis, List.of(item), budget, counts).with(recorder.recorded());
     return machine.apply(1, ++index, entry)[0];
