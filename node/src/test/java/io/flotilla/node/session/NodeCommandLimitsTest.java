@@ -129,8 +129,10 @@ final class NodeCommandLimitsTest {
     CompletableFuture<Boolean> resumed = new CompletableFuture<>();
     node.cluster.proposer =
         entry -> {
-          started.complete(true);
-          resumed.join();
+          if (entry.hasPutUser()) { // The check before a transaction proposes a barrier.
+            started.complete(true);
+            resumed.join();
+          }
           return node.cluster.commit(entry);
         };
     String text = "x".repeat(30_000);
