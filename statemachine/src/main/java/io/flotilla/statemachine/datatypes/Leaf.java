@@ -26,6 +26,8 @@ final class Leaf {
   /** Free space that is never released: the reallocation would cost more than it saves. */
   private static final int TOLERATED_BYTES = 32;
 
+  private static final int MAX_COPY_ROOM_BYTES = 256;
+
   /** Overhead of a leaf and its enclosing value, excluding the array. */
   static final long OVERHEAD_BYTES = 56;
 
@@ -97,7 +99,17 @@ final class Leaf {
 
   /** Copies the records into a new array. */
   Leaf copy(@Nullable Object newOwner) {
-    Leaf copy = new Leaf(Arrays.copyOfRange(array, start, end), 0, length(), count, newOwner);
+    return copy(newOwner, length());
+  }
+
+  /** The same with room for a short record, so that the next write need not copy them again. */
+  Leaf copyForWriting(Object newOwner) {
+    return copy(newOwner, length() + Math.min(length() / 16, MAX_COPY_ROOM_BYTES));
+  }
+
+  private Leaf copy(@Nullable Object newOwner, int capacity) {
+    byte[] records = Arrays.copyOfRange(array, start, start + capacity);
+    Leaf copy = new Leaf(records, 0, length(), count, newOwner);
     copy.countedBytes = countedBytes;
     copy.countedCapacity = countedCapacity;
     return copy;

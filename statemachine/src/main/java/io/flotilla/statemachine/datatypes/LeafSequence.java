@@ -434,13 +434,13 @@ final class LeafSequence {
     if (leaf.owner != owner) {
       unsharedBytes += leaf.footprint();
       reportCopy(leaf.footprint());
-      leaf = leaf.copy(owner);
+      leaf = leaf.copyForWriting(owner);
       if (only != null) {
         only = leaf;
       } else {
         writableBranch(position >>> LEAF_BITS).leaves[position & LEAF_MASK] = leaf;
       }
-      resized(leaf); // the copy has no free space
+      resized(leaf); // the copy has another capacity
     }
     return leaf;
   }

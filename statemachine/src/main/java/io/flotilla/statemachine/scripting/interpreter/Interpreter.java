@@ -128,7 +128,12 @@ public final class Interpreter {
 
   /** Returns a library's state for this invocation, creating it on first use. */
   public <T> T state(Class<T> type, Supplier<T> initializer) {
-    return type.cast(states.computeIfAbsent(type, missing -> initializer.get()));
+    Object state = states.get(type);
+    if (state == null) {
+      state = initializer.get();
+      states.put(type, state);
+    }
+    return type.cast(state);
   }
 
   /** Counts the script's result as live while it is converted to a reply. Since feature level 3. */

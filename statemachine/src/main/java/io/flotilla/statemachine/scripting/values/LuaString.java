@@ -100,7 +100,7 @@ public final class LuaString implements Comparable<LuaString> {
   public boolean contentEquals(LuaString other) {
     return this == other
         || (bytes.length == other.bytes.length
-            && hash() == other.hash()
+            && (hash == other.hash || hash == 0 || other.hash == 0) // hashing is the slower way
             && Arrays.equals(bytes, other.bytes));
   }
 
