@@ -327,6 +327,7 @@ public abstract class Request {
 
   private boolean isSameWhenLogged() {
     return logged == null
+        && scope().equals(Scope.CLUSTER)
         && logBytes <= MAX_LOGGED_READ_BYTES
         && (command().has(CommandFlag.READONLY) || command().runsScript())
         && !command().has(CommandTrait.DIFFERS_WHEN_LOGGED);
@@ -532,7 +533,7 @@ public abstract class Request {
         : Reply.array(machine.transactions().stamps().ofDatabase().toReply(), reply);
   }
 
-  /** The database and rules of a read. Called on the shard loop. */
+  /** The database and rules of a read. They never change. */
   protected Scope scope() {
     return Scope.CLUSTER;
   }
@@ -607,7 +608,7 @@ public abstract class Request {
 
   /** The request's batch item as if it had not been chunked. */
   final BatchItem unpackedItem() {
-    return logged != null ? logged : new BatchItem.LocalRead(command(), argv, caller);
+    return logged != null ? logged : new BatchItem.LocalRead(command(), argv, caller, scope());
   }
 
   final Command command() {

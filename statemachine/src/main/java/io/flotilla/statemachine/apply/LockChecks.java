@@ -141,7 +141,7 @@ public final class LockChecks {
   private boolean mustWait(Scope scope, BatchItem item) {
     return switch (item) {
       case BatchItem.Single single -> mustWait(scope, find(single.argv()), single.argv());
-      case BatchItem.LocalRead read -> mustWait(scope, read.command(), read.argv());
+      case BatchItem.LocalRead read -> mustWait(read.scope(), read.command(), read.argv());
       default -> blocks(withScripts(footprint(scope, item), scope, item));
     };
   }
@@ -242,7 +242,8 @@ public final class LockChecks {
     return switch (item) {
       case BatchItem.Single single ->
           footprintOfArguments(scope, find(single.argv()), single.argv());
-      case BatchItem.LocalRead read -> footprintOfArguments(scope, read.command(), read.argv());
+      case BatchItem.LocalRead read ->
+          footprintOfArguments(read.scope(), read.command(), read.argv());
       case BatchItem.Transaction transaction -> footprintOfTransaction(scope, transaction);
       case BatchItem.Forwarded forwarded -> footprintOfArguments(forwarded);
       case BatchItem.Chunked lost -> new LockFootprint();

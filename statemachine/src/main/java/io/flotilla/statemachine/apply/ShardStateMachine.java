@@ -512,9 +512,7 @@ public final class ShardStateMachine {
       return READ_MET_LOCK;
     }
     long randomSeed = DeterministicRandom.seed(seed, state.index, ~position);
-    Reply reply =
-        readAtReplicatedTime(
-            read.command(), read.argv(), read.caller(), randomSeed, reads.nextLimitBytes());
+    Reply reply = readAtReplicatedTime(read, randomSeed, reads.nextLimitBytes());
     databases.beginWrite(state.replicatedTimeMillis, state.version());
     reads.charge(executor.lastRead());
     if (state.featureLevel >= FeatureLevel.EXACT_WATCH) {
@@ -524,14 +522,16 @@ public final class ShardStateMachine {
     return watchedVersions.adjusted(items, position, state.index, mayServe, read, reply);
   }
 
-  private Reply readAtReplicatedTime(
-      Command command, byte[][] argv, Permissions caller, long randomSeed, long limitBytes) {
+  private Reply readAtReplicatedTime(BatchItem.LocalRead read, long randomSeed, long limitBytes) {
+    Command command = read.command();
+    byte[][] argv = read.argv();
     long nowMillis = state.replicatedTimeMillis;
     if (command.equals(StepCodec.UNLOGGED)) {
       return participant.read(argv, nowMillis, limitBytes);
     }
     return requireNonNull(
-        executor.read(command, argv, caller, Scope.CLUSTER, nowMillis, randomSeed, limitBytes),
+        executor.read(
+            command, argv, read.caller(), read.scope(), nowMillis, randomSeed, limitBytes),
         "a read at the replicated clock's time needed a clock advance");
   }
 
@@ -565,7 +565,8 @@ public final class ShardStateMachine {
         budget,
         state.settings.at(state.featureLevel).maxSteps(),
         (command, argv) ->
-            readAtReplicatedTime(command, argv, Permissions.ALL, seed, budget.replyBytes()));
+            readAtReplicatedTime(
+                new BatchItem.LocalRead(command, argv), seed, budget.replyBytes()));
   }
 
   /**
@@ -585,7 +586,7 @@ public final class ShardStateMachine {
         yield command;
       }
       case BatchItem.LocalRead read -> {
-        addPrefetchHint(database, read.command(), read.argv());
+        addPrefetchHint(read.scope().database(), read.command(), read.argv());
         yield null;
       }
       case BatchItem.Transaction transaction -> null;

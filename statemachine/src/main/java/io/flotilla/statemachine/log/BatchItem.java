@@ -63,10 +63,11 @@ public sealed interface BatchItem {
    * is not logged and changes nothing.
    */
   @SuppressWarnings("ArrayRecordComponent")
-  record LocalRead(Command command, byte[][] argv, Permissions caller) implements BatchItem {
-    /** Creates a read for an unrestricted caller, or one that is not a script. */
+  record LocalRead(Command command, byte[][] argv, Permissions caller, Scope scope)
+      implements BatchItem {
+    /** Creates a cluster client's read that no ACL restricts. */
     public LocalRead(Command command, byte[][] argv) {
-      this(command, argv, Permissions.ALL);
+      this(command, argv, Permissions.ALL, Scope.CLUSTER);
     }
   }
 

@@ -6,6 +6,7 @@ import io.flotilla.proto.log.MoveStep;
 import io.flotilla.statemachine.acl.Permissions;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
+import io.flotilla.statemachine.command.Scope;
 import io.flotilla.statemachine.commands.CommandGroups;
 import io.flotilla.statemachine.log.BatchItem;
 import io.flotilla.statemachine.log.EntryCodec;
@@ -140,6 +141,19 @@ final class MigrationFenceTest {
     shard.run(0, "SET k paid");
     assertThat(shard.batch(copy("DEL k"), transaction)).containsOnly(MigrationFence.STALE_RUN);
     assertThat(shard.run(0, "GET k")).contains("paid");
+  }
+
+  @Test
+  void copyReadsItsOwnDatabaseBetweenItsWrites() {
+    shard.run(1, "SET k v");
+    fence(shard, new MigrationFence(RUN, 16));
+    BatchItem.LocalRead first = (BatchItem.LocalRead) PlainShard.localRead("EXISTS k");
+    BatchItem second =
+        new BatchItem.LocalRead(
+            first.command(), first.argv(), first.caller(), new Scope(1, Scope.Mode.PLAIN_SPLIT));
+
+    assertThat(shard.batchOnLeader(first, second, copy("SETNX k v")))
+        .containsExactly(Reply.ZERO, Reply.ONE, Reply.ONE);
   }
 
   @Test
