@@ -12,6 +12,9 @@ import java.util.Arrays;
  * changed in JDK 19, so this class does not use JDK formatting.
  */
 public final class Doubles {
+  /** With an exponent of two digits, a number of this length is far from subnormal. */
+  private static final int MAX_PORTABLE_LENGTH = 200;
+
   /** Integral values up to this are formatted as integers. Source: Redis, {@code d2string}. */
   private static final double INTEGERS_UP_TO = 0x1p62;
 
@@ -98,5 +101,24 @@ public final class Doubles {
       return Long.toString((long) value);
     }
     return Grisu.format(value);
+  }
+
+  /**
+   * Whether some Redis or Valkey may parse this number differently: it is hexadecimal, empty or
+   * nearly subnormal, or has white space.
+   */
+  public static boolean mayBeUnportable(byte[] text) {
+    if (text.length == 0 || text.length > MAX_PORTABLE_LENGTH) {
+      return true;
+    }
+    for (int i = 0; i < text.length; i++) {
+      boolean isHexadecimal = i > 0 && text[i - 1] == '0' && (text[i] == 'x' || text[i] == 'X');
+      boolean hasLongNegativeExponent =
+          i > 0 && text[i] == '-' && text[i - 1] != '(' && text.length - i > 3;
+      if (text[i] <= ' ' || isHexadecimal || hasLongNegativeExponent) {
+        return true;
+      }
+    }
+    return false;
   }
 }

@@ -123,8 +123,9 @@ public final class ChangeRecorder implements WriteListener {
       recordStates();
       return;
     }
-    if (replacement != null) {
-      pending.addCommand(database, replacement.get().toArray(byte[][]::new));
+    List<byte[]> replaced = replacement == null ? List.of() : replacement.get();
+    if (!replaced.isEmpty()) {
+      pending.addCommand(database, replaced.toArray(byte[][]::new));
       return;
     }
     switch (Propagation.of(command)) {
@@ -136,7 +137,8 @@ public final class ChangeRecorder implements WriteListener {
       case REDIS_8_STREAM_COMMAND -> recordCommand(database, argv, Requirement.REDIS_8_STREAMS);
       case SKETCH -> keys.getFirst().sketch(argv);
       case TTL -> keys.getFirst().ttl();
-      case FIELDS -> keys.getFirst().fields(fields);
+      case FIELDS -> keys.getFirst().fields(fields, /* withValues= */ true);
+      case FIELD_TTLS -> keys.getFirst().fields(fields, /* withValues= */ false);
       case POP -> keys.getFirst().pop(command.fullName(), argv);
       case NEW_GROUP -> keys.getFirst().newGroup(argv[3]);
       case STREAM -> streams.forEach(StreamRecords::write);

@@ -27,6 +27,9 @@ final class KeyRecords {
   /** Above the size of a Top-K or t-digest with default options. */
   private static final int MAX_SKETCH_BYTES = 16 << 10;
 
+  /** In the year 3084, which every server accepts. */
+  private static final long DISTANT_MILLIS = 1L << 45;
+
   private final PendingRecords output;
   private final Keyspace keyspace;
   private final int database;
@@ -49,6 +52,10 @@ final class KeyRecords {
 
   /** See {@link Propagation#STATE}. */
   void state() {
+    output.addState(database, key, this::addState);
+  }
+
+  private void addState() {
     StoredKey stored = keyspace.stored(key);
     if (stored == null) {
       output.add(database, "DEL", key);
@@ -67,7 +74,7 @@ final class KeyRecords {
         List<byte[]> fields = new ArrayList<>();
         hash.forEachField(fields::add);
         output.add(database, "DEL", key);
-        fields(fields);
+        fields(fields, /* withValues= */ true);
         if (expires) {
           ttl();
         }
@@ -124,7 +131,7 @@ final class KeyRecords {
   }
 
   /** See {@link Propagation#FIELDS}. Deletions come last, so that the key keeps its TTL. */
-  void fields(List<byte[]> fields) {
+  void fields(List<byte[]> fields, boolean withValues) {
     StoredKey stored = keyspace.stored(key);
     if (stored == null) {
       output.add(database, "DEL", key);
@@ -133,6 +140,7 @@ final class KeyRecords {
     HashValue hash = (HashValue) stored.value();
     List<byte[]> pairs = new ArrayList<>();
     List<byte[]> deleted = new ArrayList<>();
+    List<byte[]> persisted = new ArrayList<>();
     SortedMap<Long, List<byte[]>> byExpiration = new TreeMap<>();
     for (byte[] field : fields) {
       byte[] value = hash.get(field);
@@ -140,13 +148,17 @@ final class KeyRecords {
         deleted.add(field);
         continue;
       }
-      output.charge(value.length);
-      pairs.add(field);
-      pairs.add(value);
+      if (withValues) {
+        output.charge(value.length);
+        pairs.add(field);
+        pairs.add(value);
+      }
       if (hash.expiresAtMillis(field) != Expirable.NEVER) {
         byExpiration
             .computeIfAbsent(hash.expiresAtMillis(field), at -> new ArrayList<>())
             .add(field);
+      } else if (!withValues) {
+        persisted.add(field);
       }
     }
     output.addVariadic(database, pairs, "HSET", key); // This also clears their TTLs.
@@ -154,6 +166,10 @@ final class KeyRecords {
       output.require(Requirement.HASH_FIELD_TTL);
       output.addVariadic(database, some, "HPEXPIREAT", key, atMillis, "FIELDS", some.size());
     });
+    // A replica ignores HPERSIST if the old TTL has passed by its own clock.
+    output.addVariadic(
+        database, persisted, "HPEXPIREAT", key, DISTANT_MILLIS, "FIELDS", persisted.size());
+    output.addVariadic(database, persisted, "HPERSIST", key, "FIELDS", persisted.size());
     output.addVariadic(database, deleted, "HDEL", key);
   }
 

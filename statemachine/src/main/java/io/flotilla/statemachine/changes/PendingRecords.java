@@ -2,8 +2,12 @@ package io.flotilla.statemachine.changes;
 
 import io.flotilla.statemachine.bytes.Ascii;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.SortedSet;
+import java.util.TreeMap;
 import java.util.TreeSet;
 
 /**
@@ -28,6 +32,21 @@ final class PendingRecords {
 
   @SuppressWarnings("ArrayRecordComponent") // never compared
   private record Call(int database, Object[] argv) {}
+
+  /** Takes the place of a record that a later one has made useless. */
+  private static final Call DROPPED = new Call(0, new Object[0]);
+
+  /** A smaller value costs less to send than to track. */
+  private static final int MIN_TRACKED_BYTES = 256;
+
+  /** The calls that set a key's whole value, and the bytes that were charged for them. */
+  private record State(int database, int from, int to, long chargedBytes) {}
+
+  /** The large values that no later record of the item has used so far, by key. */
+  private final Map<byte[], State> unused = new TreeMap<>(Arrays::compare);
+
+  private long addedBytes;
+  private boolean addsState;
 
   private final SortedSet<String> requirements = new TreeSet<>();
   private List<Call> calls = new ArrayList<>();
@@ -64,11 +83,61 @@ final class PendingRecords {
     long bytes = 0;
     for (Object argument : argv) {
       int length = RespCommands.lengthOf(argument);
+      addedBytes += length;
       bytes += ARGUMENT_BYTES + Math.min(length, freeArgumentBytes);
       freeArgumentBytes = Math.max(freeArgumentBytes, length);
     }
+    if (!addsState && !unused.isEmpty()) {
+      noteUses(database, argv);
+    }
     charge(bytes);
     calls.add(new Call(database, argv));
+  }
+
+  /**
+   * Adds the records that set or delete a whole key. They are dropped if the item overwrites or
+   * deletes that key before another record uses it.
+   */
+  void addState(int database, byte[] key, Runnable records) {
+    dropState(database, key);
+    int from = calls.size();
+    long addedBefore = addedBytes;
+    long leftBefore = bytesLeft;
+    addsState = true;
+    try {
+      records.run();
+    } finally {
+      addsState = false;
+    }
+    if (addedBytes - addedBefore >= MIN_TRACKED_BYTES) {
+      unused.put(key, new State(database, from, calls.size(), leftBefore - bytesLeft));
+    }
+  }
+
+  private void dropState(int database, byte[] key) {
+    State state = unused.remove(key);
+    if (state != null && state.database == database) {
+      Collections.fill(calls.subList(state.from, state.to), DROPPED);
+      bytesLeft += state.chargedBytes;
+    }
+  }
+
+  /** Any argument may be a key, and two commands use keys that they do not name. */
+  private void noteUses(int database, Object[] argv) {
+    byte[] name = (byte[]) argv[0];
+    if (Ascii.equalsIgnoreCase(name, "SORT") || Ascii.equalsIgnoreCase(name, "SWAPDB")) {
+      unused.clear();
+    }
+    boolean deletes = Ascii.equalsIgnoreCase(name, "DEL") || Ascii.equalsIgnoreCase(name, "UNLINK");
+    for (int i = 1; i < argv.length; i++) {
+      if (argv[i] instanceof byte[] key) {
+        if (deletes) {
+          dropState(database, key);
+        } else {
+          unused.remove(key);
+        }
+      }
+    }
   }
 
   /** Adds a command that ends with a list of arguments, unless that is empty. */
@@ -92,6 +161,7 @@ final class PendingRecords {
    * Encodes and removes the records, as one transaction if that is wanted and there are several.
    */
   void moveTo(RespCommands output, boolean atomic) {
+    calls.removeIf(DROPPED::equals);
     boolean wraps = atomic && calls.size() > 1;
     if (wraps) {
       output.add(MULTI);
@@ -106,6 +176,7 @@ final class PendingRecords {
   void discard() {
     if (!calls.isEmpty()) {
       calls = new ArrayList<>();
+      unused.clear();
     }
   }
 }

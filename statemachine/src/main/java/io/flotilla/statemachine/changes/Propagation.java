@@ -5,7 +5,8 @@ import io.flotilla.statemachine.command.Command;
 /** How a write command that has changed keys is repeated on a Redis replica. */
 enum Propagation {
   /**
-   * The new value and TTL of each changed key. This is right for any command, and is the default.
+   * The new value and TTL of each changed key. This is right for any command, and is the default. A
+   * command that is reproducible only for some inputs overrides it with {@code propagateIf}.
    */
   STATE,
 
@@ -36,6 +37,8 @@ enum Propagation {
 
   /** The value and absolute TTL of each changed hash field. */
   FIELDS,
+  /** The same without the values, which have not changed. */
+  FIELD_TTLS,
 
   /** The pop or move for the one key that had an element, without blocking. */
   POP,
@@ -48,7 +51,7 @@ enum Propagation {
 
   static Propagation of(Command command) {
     return switch (command.fullName()) {
-      case "append", "setrange", "setbit", "bitfield", "mset", "pfadd" -> COMMAND;
+      case "append", "setrange", "setbit", "bitfield", "mset", "pfadd", "pfmerge" -> COMMAND;
       case "incr", "incrby", "decr", "decrby" -> COMMAND;
       case "del", "unlink", "rename", "renamenx", "copy", "move" -> COMMAND;
       case "hset", "hmset", "hsetnx", "hdel", "hincrby" -> COMMAND;
@@ -61,8 +64,9 @@ enum Propagation {
       case "xgroup|destroy", "xgroup|createconsumer", "xgroup|delconsumer" -> COMMAND;
       case "xnack", "xcfgset" -> REDIS_8_STREAM_COMMAND;
       case "expire", "pexpire", "expireat", "pexpireat", "persist", "getex" -> TTL;
-      case "hexpire", "hpexpire", "hexpireat", "hpexpireat", "hpersist" -> FIELDS;
-      case "hsetex", "hgetex", "hgetdel", "hincrbyfloat" -> FIELDS;
+      case "hexpire", "hpexpire", "hexpireat", "hpexpireat", "hpersist" -> FIELD_TTLS;
+      case "hgetex", "hgetdel" -> FIELD_TTLS;
+      case "hsetex", "hincrbyfloat" -> FIELDS;
       case "blpop", "brpop", "lmpop", "blmpop", "blmove", "brpoplpush" -> POP;
       case "bzpopmin", "bzpopmax", "zmpop", "bzmpop" -> POP;
       case "xgroup|create" -> NEW_GROUP;

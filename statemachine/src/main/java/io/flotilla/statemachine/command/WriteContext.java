@@ -13,6 +13,7 @@ import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.keyspace.WriteListener;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -123,7 +124,15 @@ public final class WriteContext extends ReadContext {
     return empty;
   }
 
-  /** Gives the command that Redis replicas run in place of this one, if it changes a key. */
+  /** Lets Redis replicas repeat this command, if the test says that they get the same result. */
+  public void propagateIf(Arguments arguments, BooleanSupplier isReproducible) {
+    propagateAs(() -> isReproducible.getAsBoolean() ? List.of(arguments.all()) : List.of());
+  }
+
+  /**
+   * Gives the command that Redis replicas run in place of this one, if it changes a key. An empty
+   * one selects the default.
+   */
   public void propagateAs(Supplier<List<byte[]>> argv) {
     WriteListener listener = databases().writeListener();
     if (listener != null) {

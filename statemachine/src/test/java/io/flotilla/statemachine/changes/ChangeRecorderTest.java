@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import com.google.protobuf.ByteString;
 import io.flotilla.proto.changes.Change;
 import io.flotilla.proto.changes.EntryChanges;
+import io.flotilla.statemachine.command.Command;
+import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.CommandTable;
 import io.flotilla.statemachine.command.DatabaseKey;
 import io.flotilla.statemachine.commands.CommandGroups;
@@ -15,9 +17,11 @@ import io.flotilla.statemachine.transcripts.Notation;
 import java.util.List;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 final class ChangeRecorderTest {
 
@@ -79,7 +83,12 @@ final class ChangeRecorderTest {
           XADD x 1 f v         | XADD x IDMP p i * f v      | MULTI; XADD x 1800000000000-0 f v; XIDMPRECORD x p i 1800000000000-0; EXEC
           TOPK.RESERVE t 9 9000 7 0.9 | TOPK.ADD t a        | TOPK.ADD t a
           XADD x 1 f v         | XADD x MINID 2 2 f v       | XADD x MAXLEN 1 2-0 f v
-          HSET h f v           | HEXPIRE h 1 FIELDS 1 f     | MULTI; HSET h f v; HPEXPIREAT h 1800000001000 FIELDS 1 f; EXEC
+          HSET h f v           | HEXPIRE h 1 FIELDS 1 f     | HPEXPIREAT h 1800000001000 FIELDS 1 f
+          HSETEX h EX 9 FIELDS 1 f v | HPERSIST h FIELDS 1 f | MULTI; HPEXPIREAT h 35184372088832 FIELDS 1 f; HPERSIST h FIELDS 1 f; EXEC
+          SET a x              | BITOP NOT b a              | BITOP NOT b a
+          SET a x              | BITOP ONE b a              | SET b x
+          ZADD z 1.5 a         | ZUNIONSTORE z 1 z WEIGHTS 0.9 | ZUNIONSTORE z 1 z WEIGHTS 0.9
+          ZADD z 1 a           | ZUNIONSTORE u 3 z z z      | ZUNIONSTORE u 3 z z z
           DBSIZE               | EVAL "redis.call('incr','a') redis.call('incr','a')" 1 a | MULTI; incr a; incr a; EXEC
           SET flotilla:import:1:{1} v | RENAME flotilla:import:1:{1} k | SET k v
           """)
@@ -114,6 +123,12 @@ final class ChangeRecorderTest {
     "XADD k 1, XADD k MAXLEN ~ 5 * f v",
     "XADD k 1, XGROUP CREATE k g $",
     "SADD k, EXPIRE k 100",
+    "SADD k, SORT k DESC STORE other",
+    "SADD k, SORT k BY {k}:* GET # STORE other",
+    "SADD k, PFMERGE other",
+    "SADD k, ZINTERSTORE other 2 k k WEIGHTS 0.5 0",
+    "ZADD k, ZDIFFSTORE other 2 k absent",
+    "ZADD k, ZRANGESTORE other k 5 +inf BYSCORE",
     "SADD k, RENAME k other"
   })
   void smallWriteToLargeValueHasSmallRecord(String prefix, String write) {
@@ -138,12 +153,91 @@ final class ChangeRecorderTest {
   void resultsThatOnlyTheRecordsKeepAreLimited() {
     run("SETRANGE source 1000000 x");
     String script =
-        "EVAL \"for i = 1, ARGV[1] do redis.call('BITOP', 'NOT', 'result', 'source') end\" 0 ";
+        "EVAL \"for i = 1, ARGV[1] do redis.call('BITOP', 'ONE', 'result' .. i, 'source') end\" 0 ";
 
     assertThat(record(100_000, () -> run(script + 1)))
         .isInstanceOf(ChangeRecorder.Result.Recorded.class);
     assertThat(record(5_000_000, () -> run(script + 9)))
         .isInstanceOf(ChangeRecorder.Result.Lost.class);
+  }
+
+  @ParameterizedTest
+  @ValueSource(
+      strings = {
+        "ZUNIONSTORE out 3 z z z",
+        "ZUNIONSTORE out 1 z WEIGHTS 0x2",
+        "ZUNIONSTORE out 1 z AGGREGATE COUNT AGGREGATE SUM",
+        "ZUNIONSTORE out 1 z WEIGHTS 1e-310",
+        "ZRANGESTORE out z - + BYLEX",
+        "ZRANGESTORE out z 0x0 9 BYSCORE",
+        "SORT z BY {z}:* ALPHA STORE out",
+        "SORT hex STORE out"
+      })
+  void resultThatAReplicaCannotReproduceIsSent(String write) {
+    run("ZADD z 0.1 a 0.2 b");
+    run("RPUSH hex 0x10");
+
+    assertThat(text(record(() -> run(write)))).startsWith("RESTORE out ");
+  }
+
+  @Test
+  void temporaryValueIsSentOnlyIfALaterRecordUsesIt() {
+    run("SETRANGE source 1000000 x");
+    String script =
+        "EVAL \"for i = 1, 20 do redis.call('BITOP', 'ONE', 'tmp', 'source') end %s redis.call('DEL', 'tmp')\" 0";
+    ChangeRecorder.Result unused = record(3_000_000, () -> run(script.formatted("")));
+    EntryChanges used = record(() -> run(script.formatted("redis.call('COPY', 'tmp', 'kept')")));
+
+    assertThat(text(((ChangeRecorder.Result.Recorded) unused).changes())).isEqualTo("DEL tmp");
+    assertThat(used.getSerializedSize()).isBetween(1_000_000, 1_001_000);
+  }
+
+  /** A new command must get a record whose size follows its request, or a reason here. */
+  @Test
+  void onlyKnownCommandsSendWholeValues() {
+    List<String> valueIsInTheRequestOrSmall =
+        List.of(
+            "set",
+            "setex",
+            "psetex",
+            "setnx",
+            "getset",
+            "msetnx",
+            "msetex",
+            "restore",
+            "restore-asking",
+            "incrbyfloat",
+            "increx",
+            "getdel",
+            "delex",
+            "delifeq",
+            "pfdebug");
+    List<String> chooseTheirRecord =
+        List.of(
+            "bitop",
+            "sort",
+            "zunionstore",
+            "zinterstore",
+            "zdiffstore",
+            "zrangestore",
+            "spop",
+            "zremrangebyrank",
+            "zremrangebyscore",
+            "zremrangebylex",
+            "flushdb",
+            "flushall",
+            "swapdb");
+    List<String> dependOnTheMathLibrary =
+        List.of("georadius", "georadiusbymember", "geosearchstore");
+
+    assertThat(TABLE.all())
+        .filteredOn(
+            each -> each.has(CommandFlag.WRITE) && Propagation.of(each) == Propagation.STATE)
+        .extracting(Command::fullName)
+        .isSubsetOf(
+            Stream.of(valueIsInTheRequestOrSmall, chooseTheirRecord, dependOnTheMathLibrary)
+                .flatMap(List::stream)
+                .toList());
   }
 
   @Test

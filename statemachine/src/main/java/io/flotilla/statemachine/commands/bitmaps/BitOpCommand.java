@@ -70,6 +70,7 @@ final class BitOpCommand {
       throw new CommandException(
           "ERR BITOP " + operation + " must be called with at least two source keys.");
     }
+    context.propagateIf(arguments, () -> operation.isAvailableAt(FeatureLevel.FIRST));
     List<StringValue> sources = new ArrayList<>();
     int longest = 0;
     long sourceBytes = 0;

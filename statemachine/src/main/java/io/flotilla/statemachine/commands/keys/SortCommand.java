@@ -141,6 +141,13 @@ final class SortCommand {
     if (query.store == NO_INDEX) {
       return reply(context, arguments, query);
     }
+    // Redis leaves elements with equal texts as weights in any order, and ends a pattern at a NUL.
+    context.propagateIf(
+        arguments,
+        () ->
+            (query.by == null || !query.alpha)
+                && Arrays.stream(arguments.all())
+                    .noneMatch(each -> Ascii.text(each).contains("\0")));
     List<byte[]> sorted =
         query.getsOtherValues()
             ? values(context, arguments, query).stream()
@@ -315,6 +322,9 @@ final class SortCommand {
     meter.work(depth * (COMPARISON_STEPS * size + bytes / Meter.BYTES_PER_STEP));
     meter.work(alpha ? 0 : Meter.ELEMENT_STEPS * size + bytes);
     if (query.by == null) {
+      if (!alpha && query.stores()) {
+        elements.forEach(element -> noteWeight(context, element));
+      }
       order(elements, alpha, query.descending, context.featureLevel());
     } else {
       orderBy(context, query.by, elements, query, depth);
@@ -324,6 +334,13 @@ final class SortCommand {
       meter.reply(result.size(), bytes(result));
     }
     return result;
+  }
+
+  /** Makes Redis replicas get the result if they could reject this weight. */
+  private static void noteWeight(ReadContext context, byte[] weight) {
+    if (context instanceof WriteContext write && Doubles.mayBeUnportable(weight)) {
+      write.propagateAs(List::of);
+    }
   }
 
   private static List<byte[]> reversed(List<byte[]> elements) {
@@ -360,6 +377,9 @@ final class SortCommand {
         element -> {
           byte[] found = by.find(context, element);
           long length = found == null ? 0 : found.length;
+          if (found != null && query.stores()) {
+            noteWeight(context, found);
+          }
           context.meter().work(query.alpha ? depth * length / Meter.BYTES_PER_STEP : length);
           return found;
         });

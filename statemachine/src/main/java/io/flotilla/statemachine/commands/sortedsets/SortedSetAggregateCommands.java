@@ -8,6 +8,8 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
+import io.flotilla.statemachine.bytes.Ascii;
+import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -226,6 +228,37 @@ final class SortedSetAggregateCommands {
       throw arguments.syntaxError();
     }
 
+    /**
+     * Whether Redis gets the same scores, although it may combine inputs of one size in any order.
+     * Visits no more scores than the command has.
+     */
+    boolean isReproducible(Operation operation, SortedSetValue result) {
+      List<AggregateInput> inputs = sources.stream().filter(each -> each.size() > 0).toList();
+      if (operation == Operation.DIFFERENCE
+          || inputs.stream().mapToLong(AggregateInput::size).distinct().count() == inputs.size()) {
+        return true;
+      }
+      boolean commutes = aggregate != Aggregate.SUM || inputs.size() <= 2;
+      double maxExact = 0x1p53 / inputs.size();
+      boolean[] exact = {true};
+      for (AggregateInput input : inputs) {
+        SortedSetValue.Visitor check =
+            (member, score) -> {
+              double term = input.weight() * score;
+              exact[0] &=
+                  commutes
+                      ? !Double.isNaN(term)
+                      : term == Math.rint(term) && Math.abs(term) <= maxExact;
+            };
+        if (operation == Operation.UNION) {
+          input.forEach(check);
+        } else {
+          result.forEach((member, sum) -> check.visit(member, input.score(member)));
+        }
+      }
+      return exact[0];
+    }
+
     List<AggregateInput> smallestFirst() {
       List<AggregateInput> sorted = new ArrayList<>(sources);
       sorted.sort(Comparator.comparingLong(AggregateInput::size));
@@ -263,6 +296,13 @@ final class SortedSetAggregateCommands {
       context.remove(key);
       return Reply.ZERO;
     }
+    context.propagateIf(
+        arguments,
+        () ->
+            Arrays.stream(arguments.all(), 3 + query.sources.size(), arguments.count())
+                    .noneMatch(each ->
+                        Doubles.mayBeUnportable(each) || Ascii.equalsIgnoreCase(each, "COUNT"))
+                && query.isReproducible(operation, result));
     result.compactIfFits(context.limits());
     context.put(key, result, NotificationClass.SORTED_SET, command);
     return Reply.integer(result.size());

@@ -8,6 +8,7 @@ import static io.flotilla.statemachine.command.KeySpec.KeyFlag.OW;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.RO;
 import static io.flotilla.statemachine.command.KeySpec.KeyFlag.UPDATE;
 
+import io.flotilla.statemachine.bytes.Doubles;
 import io.flotilla.statemachine.command.Arguments;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.CommandSpec;
@@ -21,6 +22,7 @@ import io.flotilla.statemachine.datatypes.DataType;
 import io.flotilla.statemachine.datatypes.SortedSetValue;
 import io.flotilla.statemachine.keyspace.NotificationClass;
 import io.flotilla.statemachine.reply.Reply;
+import java.util.DoubleSummaryStatistics;
 import java.util.List;
 
 /**
@@ -183,6 +185,13 @@ final class SortedSetRangeCommands {
       context.remove(target);
       return Reply.ZERO;
     }
+    context.propagateIf(
+        arguments,
+        () ->
+            query.by == By.MEMBER
+                ? hasOneScore(set)
+                : !Doubles.mayBeUnportable(arguments.at(3))
+                    && !Doubles.mayBeUnportable(arguments.at(4)));
     context.meter().store(SortedSetCosts.storedBytes(range.count(), 0));
     context.meter().worked(range.count());
     long bytes = range.bytes(set);
@@ -197,5 +206,14 @@ final class SortedSetRangeCommands {
         set, query.descending, (member, score) -> stored.put(member, score, context.limits()));
     context.put(target, stored, NotificationClass.SORTED_SET, "zrangestore");
     return Reply.integer(stored.size());
+  }
+
+  /** Otherwise a lexicographic range depends on the server's encoding. */
+  private static boolean hasOneScore(SortedSetValue set) {
+    DoubleSummaryStatistics ends = new DoubleSummaryStatistics();
+    new RankRange(0, 1).forEach(set, false, (member, score) -> ends.accept(score));
+    new RankRange(set.size() - 1, set.size())
+        .forEach(set, false, (member, score) -> ends.accept(score));
+    return ends.getMin() == ends.getMax();
   }
 }
