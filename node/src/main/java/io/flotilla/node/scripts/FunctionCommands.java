@@ -15,6 +15,7 @@ import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner.Target;
 import io.flotilla.node.session.EntryCommand;
 import io.flotilla.node.session.GlobMatchBudget;
+import io.flotilla.node.work.Computation;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.ByteSource.CorruptException;
 import io.flotilla.statemachine.bytes.Glob;
@@ -149,7 +150,7 @@ final class FunctionCommands {
     }
     List<String> names =
         target.load(
-            () -> compile(List.of(argv[last])),
+            () -> portable(compile(List.of(argv[last])), target.featureLevel()),
             last > 2 ? Policy.REPLACE : Policy.APPEND,
             plain,
             name -> "ERR Library '" + name + "' already exists");
@@ -198,6 +199,13 @@ final class FunctionCommands {
       throw CommandException.ofLimit(ScriptTextLimit.TOO_LONG);
     }
     return ClusterLibraries.compile(texts);
+  }
+
+  private static List<FunctionLibrary> portable(List<FunctionLibrary> libraries, int level) {
+    return Computation.call(() -> {
+      libraries.forEach(each -> each.requirePortable(level));
+      return libraries;
+    });
   }
 
   private static Policy policy(byte[] arg) {

@@ -24,6 +24,20 @@ final class FunctionCommandsTest {
   }
 
   @Test
+  void libraryThatRedisCannotLoadIsRejected() {
+    try (TestNode node = TestNode.leading(1);
+        RespClient client = node.connect()) {
+      String load = "FUNCTION LOAD " + library("lib", "f", "return _G and 1");
+      String withGlobals = load.replace("\nredis", "\nlocal\t_G=_G\tredis");
+
+      assertThat(client.call(withGlobals)).contains("nonexistent global variable '_G'");
+      client.expect("MULTI", "OK").expect(withGlobals, "QUEUED").expect("FCALL f 1 a", "QUEUED");
+      assertThat(client.call("EXEC")).contains("'_G'", "Function not found");
+      client.expect(load, "\"lib\"");
+    }
+  }
+
+  @Test
   void totalCompiledSizeIsLimited() {
     try (TestNode node = TestNode.leading(1);
         RespClient client = node.connect()) {

@@ -15,6 +15,7 @@ import io.flotilla.statemachine.scripting.functions.Shebang;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.Queue;
+import java.util.function.Consumer;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -73,7 +74,13 @@ final class TransactionLibraries {
     }
     LibrarySet loaded = null;
     if (change.is(1, "LOAD") && IntStream.range(2, last).allMatch(i -> change.is(i, "REPLACE"))) {
-      loaded = load(set, List.of(change.at(last)), last > 2, meter);
+      loaded =
+          load(
+              set,
+              List.of(change.at(last)),
+              last > 2,
+              meter,
+              each -> each.requirePortable(featureLevel));
     } else if (change.is(1, "RESTORE") && (last == 2 || last == 3)) {
       loaded = restore(set, change, meter, featureLevel);
     }
@@ -92,14 +99,23 @@ final class TransactionLibraries {
       return null;
     }
     try {
-      return load(flush ? LibrarySet.EMPTY : set, DumpPayload.libraries(payload), !append, meter);
+      return load(
+          flush ? LibrarySet.EMPTY : set,
+          DumpPayload.libraries(payload),
+          !append,
+          meter,
+          each -> {});
     } catch (ByteSource.CorruptException invalid) {
       return null;
     }
   }
 
   private static @Nullable LibrarySet load(
-      LibrarySet set, List<byte[]> texts, boolean replace, Meter meter) {
+      LibrarySet set,
+      List<byte[]> texts,
+      boolean replace,
+      Meter meter,
+      Consumer<FunctionLibrary> check) {
     if (!fits(texts.size(), texts.stream().mapToLong(text -> text.length).sum())) {
       return null;
     }
@@ -114,6 +130,7 @@ final class TransactionLibraries {
     try {
       List<FunctionLibrary> added =
           texts.stream().map(text -> new FunctionLibrary(ByteString.copyFrom(text))).toList();
+      added.forEach(check);
       LibrarySet all = set.with(added);
       boolean accepted =
           (replace || added.stream().allMatch(each -> set.library(each.name()) == null))

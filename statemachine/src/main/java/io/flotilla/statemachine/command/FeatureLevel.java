@@ -299,6 +299,12 @@ public final class FeatureLevel {
   /** From this level on, a request is charged for the empty slots in which it stores a key. */
   public static final int CHARGED_SLOTS = 7;
 
+  /** Takeovers, cut-overs between clusters, and the enforced table of a migration's states. */
+  public static final int STANDBYS = 7;
+
+  /** FUNCTION LOAD rejects a library whose top level uses {@code _G}, as Redis does. */
+  public static final int PORTABLE_LIBRARIES = 7;
+
   /** The newest level that this version supports. */
   public static final int NEWEST = 7;
 

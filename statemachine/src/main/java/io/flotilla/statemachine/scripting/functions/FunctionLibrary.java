@@ -3,6 +3,7 @@ package io.flotilla.statemachine.scripting.functions;
 import com.google.protobuf.ByteString;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.DeterministicRandom;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.scripting.LuaEngine;
 import io.flotilla.statemachine.scripting.compiler.FunctionCode;
@@ -69,7 +70,7 @@ public final class FunctionLibrary {
     this.namesListing = ListingNames.occurIn(bytes);
     this.name = Shebang.libraryName(bytes);
     this.code = compile(Shebang.strip(bytes));
-    this.functions = register(code);
+    this.functions = register(code, /* hasGlobalsName= */ true);
     if (functions.isEmpty()) {
       throw new CommandException("ERR No functions registered");
     }
@@ -83,12 +84,23 @@ public final class FunctionLibrary {
     }
   }
 
-  private static List<RegisteredFunction> register(FunctionCode code) {
+  /**
+   * Throws Redis's error if the top level uses {@code _G}, which only a stored library may. A Redis
+   * replica could load neither this library nor any later change of another.
+   */
+  public void requirePortable(int featureLevel) {
+    if (featureLevel >= FeatureLevel.PORTABLE_LIBRARIES) {
+      var unused = register(code, /* hasGlobalsName= */ false);
+    }
+  }
+
+  private static List<RegisteredFunction> register(FunctionCode code, boolean hasGlobalsName) {
     String errorPrefix = "ERR Error registering functions: ";
     Budget budget = new Budget(MAX_STEPS, MAX_BYTES);
     try {
       return FunctionRegistrations.all(
-          ScriptEnvironment.REDIS_7.libraryTopLevel().start(budget, UNREACHABLE), code);
+          ScriptEnvironment.REDIS_7.libraryTopLevel().start(budget, UNREACHABLE, hasGlobalsName),
+          code);
     } catch (LuaError error) {
       throw new CommandException(errorPrefix + RedisLibrary.errorMessage(error));
     } catch (BudgetExceeded overrun) {

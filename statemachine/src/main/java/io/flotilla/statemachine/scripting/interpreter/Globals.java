@@ -88,9 +88,16 @@ public final class Globals {
 
   /** Starts a script invocation. */
   public Interpreter start(Budget budget, Host host) {
+    return start(budget, host, /* hasOwnName= */ true);
+  }
+
+  /** The same, with or without {@code _G}. */
+  public Interpreter start(Budget budget, Host host, boolean hasOwnName) {
     budget.startObjectIdsAfter(SHARED_OBJECT_IDS);
     LuaTable globals = prototype.copy(budget);
-    globals.put(GLOBALS_NAME, globals);
+    if (hasOwnName) {
+      globals.put(GLOBALS_NAME, globals);
+    }
     globals.readOnly(true);
     return new Interpreter(budget, globals, stringMetatable, host);
   }
