@@ -34,7 +34,8 @@ public enum ExitCode {
       "up, down, backup, archive, restore, import, follow, cert, debug-bundle: error with a local process, port"
           + " or file"),
   ITEMS_SKIPPED(
-      10, "import, restore, follow: completed, but some data could not be loaded; see the report"),
+      10,
+      "import, restore, follow, acl import: completed, but some data could not be loaded; see the report"),
   PARTIALLY_APPLIED(
       11,
       "import, restore, follow, leave, restart, up, any operation: stopped partway; completed work is kept."

@@ -15,6 +15,7 @@ import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
 import java.time.Duration;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
 /** {@code flotilla acl}. */
@@ -25,7 +26,7 @@ public final class AclCommand {
       name = "import",
       description =
           "Import users from a Redis ACL file or saved ACL LIST output. Users not in the"
-              + " file are unchanged.")
+              + " file are unchanged. Exits with 10 if it has skipped a user.")
   public static final class Import extends ClusterCommand {
     private static final Duration TIMEOUT = Duration.ofMinutes(5);
 
@@ -38,6 +39,13 @@ public final class AclCommand {
         description = "ACL file to import, for example users.acl.")
     private String file = "";
 
+    @Option(
+        names = "--replace-authentication",
+        description =
+            "In a cluster that requires a password, also import users that need none, and the"
+                + " file's passwords of the default user.")
+    private boolean replaceAuthentication;
+
     public Import(CliContext context) {
       super(context);
     }
@@ -45,17 +53,27 @@ public final class AclCommand {
     @Override
     public Integer call() {
       ImportUsersRequest request =
-          ImportUsersRequest.newBuilder().setFile(ByteString.copyFrom(read())).build();
+          ImportUsersRequest.newBuilder()
+              .setFile(ByteString.copyFrom(read()))
+              .setReplaceAuthentication(replaceAuthentication)
+              .build();
       try (AdminSession session = connection.open(context, TIMEOUT)) {
         ImportUsersResponse response = session.change(s -> s.importUsers(request));
         ViewCommands.show(context, output, response, p -> summary(response));
-        return ExitCode.OK.number();
+        return (response.getSkippedUsersCount() > 0 ? ExitCode.ITEMS_SKIPPED : ExitCode.OK)
+            .number();
       }
     }
 
     static String summary(ImportUsersResponse response) {
+      String skipped =
+          response.getSkippedUsersCount() == 0
+              ? ""
+              : "Not imported, because they would bypass or replace the cluster's password: "
+                  + TerminalText.line(String.join(", ", response.getSkippedUsersList()))
+                  + ".\nGive their clients that password, or repeat with --replace-authentication.\n";
       if (response.getUsersCount() == 0) {
-        return "No users found in the file.\n";
+        return skipped.isEmpty() ? "No users found in the file.\n" : skipped;
       }
       StringBuilder text = new StringBuilder("Users imported and active on all nodes: ");
       text.append(TerminalText.line(String.join(", ", response.getUsersList()))).append(".\n");
@@ -70,7 +88,7 @@ public final class AclCommand {
         String line = each.getUser() + ": " + String.join(" ", each.getRulesList());
         text.append("  ").append(TerminalText.line(line)).append('\n');
       }
-      return text.toString();
+      return text.append(skipped).toString();
     }
 
     private byte[] read() {

@@ -155,9 +155,10 @@ public final class ClusterUsers {
    * Validates every line of a Redis ACL file, then creates or replaces the users it defines. Other
    * users are unchanged.
    *
+   * @param replaceAuthentication whether to include the users that {@link ImportPolicy} skips
    * @return the users in the file, and their rules that match nothing here
    */
-  public ImportUsersResponse load(String file) {
+  public ImportUsersResponse load(String file, boolean replaceAuthentication) {
     Map<String, AclUser> users = new LinkedHashMap<>();
     List<String> lines =
         Ascii.text(file.getBytes(StandardCharsets.UTF_8))
@@ -181,6 +182,17 @@ public final class ClusterUsers {
             decode(e.reply().text()).replaceFirst("^(ERR|OOM) ", "ERR line " + (i + 1) + ": "));
       }
     }
+    ImportUsersResponse.Builder response = ImportUsersResponse.newBuilder();
+    MetadataState latest = editor.latest(new RetryBudget(timeout));
+    ImportPolicy policy =
+        new ImportPolicy(
+            name -> find(latest, name).map(LocalAclUsers::parseUser), nodePassword.get(), users);
+    for (AclUser user : List.copyOf(users.values())) {
+      if (!replaceAuthentication && policy.weakensAuthentication(user)) {
+        users.remove(user.name());
+        response.addSkippedUsers(decode(user.name()));
+      }
+    }
     Set<String> all = new HashSet<>(users.keySet());
     all.addAll(current.keySet());
     checkCount(all.size());
@@ -188,9 +200,13 @@ public final class ClusterUsers {
     // Store the default user last, so that an interrupted import locks no client out.
     users.values().stream()
         .sorted(Comparator.comparing(user -> user.name().equals(AclUser.DEFAULT_NAME)))
-        .forEachOrdered(user -> puts.change(() -> put(user.name(), stored -> Optional.of(user))));
+        .forEachOrdered(user ->
+            puts.change(() ->
+                put(
+                    user.name(),
+                    stored ->
+                        Optional.of(replaceAuthentication ? user : policy.recheck(user, stored)))));
     awaitAllNodes();
-    ImportUsersResponse.Builder response = ImportUsersResponse.newBuilder();
     users.forEach((name, user) -> {
       response.addUsers(decode(name));
       List<String> rules = absent.rulesOf(user);

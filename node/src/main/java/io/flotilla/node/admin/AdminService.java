@@ -321,7 +321,9 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
 
   private ImportUsersResponse users(ImportUsersRequest request) {
     try {
-      return node.settings().importUsers(TextFile.text(request.getFile().toByteArray()));
+      return node.settings()
+          .importUsers(
+              TextFile.text(request.getFile().toByteArray()), request.getReplaceAuthentication());
     } catch (CharacterCodingException e) {
       throw new AdminException(Kind.INVALID, "bad-users", String.valueOf(e.getMessage()));
     } catch (CommandException e) {

@@ -13,5 +13,5 @@ public interface SettingsHandler {
    * Creates the users of an ACL file and reports on them, or throws the error that a client would
    * receive.
    */
-  ImportUsersResponse importUsers(String file);
+  ImportUsersResponse importUsers(String file, boolean replaceAuthentication);
 }

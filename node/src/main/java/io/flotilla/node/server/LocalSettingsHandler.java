@@ -43,7 +43,7 @@ final class LocalSettingsHandler implements SettingsHandler {
   }
 
   @Override
-  public ImportUsersResponse importUsers(String file) {
-    return users.load(file);
+  public ImportUsersResponse importUsers(String file, boolean replaceAuthentication) {
+    return users.load(file, replaceAuthentication);
   }
 }

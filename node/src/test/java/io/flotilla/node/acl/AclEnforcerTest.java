@@ -19,6 +19,8 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.LongSupplier;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /**
  * Tests that a user cannot bypass its permissions: directly, in a script, in a transaction, or with
@@ -216,25 +218,59 @@ final class AclEnforcerTest {
 
   @Test
   void roleInAclFileIsExplained() {
-    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load("user ada on\nrole reader ~* +@read"))
+    assertThatThrownBy(
+            () -> users(ClusterUsers.TIMEOUT).load("user ada on\nrole reader ~* +@read", false))
         .hasMessageContaining("line 2: Valkey's roles are not supported");
   }
 
   @Test
   void invalidAclFileImportsNothing() {
     String file = "# ours\r\nuser ada on >secret ~a:* +@all -replicaof (+get ~b)\r\n\r\n";
-    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user bob onn"))
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user bob onn", false))
         .hasMessageContaining("line 4: ");
-    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load(file + "user " + "b".repeat(129)))
+    assertThatThrownBy(
+            () -> users(ClusterUsers.TIMEOUT).load(file + "user " + "b".repeat(129), false))
         .hasMessageContaining("too long");
     assertThat(node.cluster.metadata().getUsersCount()).isZero();
-    assertThat(users(ClusterUsers.TIMEOUT).load(file).getUsersList()).containsExactly("ada");
+    assertThat(users(ClusterUsers.TIMEOUT).load(file, false).getUsersList()).containsExactly("ada");
     ada.expect("AUTH ada secret", "OK").expect("GET b", "nil").expect("SET b 1", NO_KEY);
+  }
+
+  @ParameterizedTest
+  @CsvSource({
+    ">ours, user default on nopass ~* &* +@all, true",
+    ">ours, user default on >theirs ~* &* +@all, true",
+    ">ours, user guest on nopass +get ~*, true",
+    "off, user default on >theirs ~* &* +@all, true",
+    "-@all, user default on nopass ~* &* +@all, true",
+    ">ours, user default on >ours ~app:* +@read, false",
+    ">ours, user default off, false",
+    ">ours, user default off nopass ~* &* +@all, true",
+    ">ours, user shop on >theirs ~* +@all, false",
+    "on, user default on >theirs ~* &* +@all, false",
+    "on, user guest on nopass +get ~*, false"
+  })
+  void importWeakensAuthenticationOnlyWithItsOption(String rule, String line, boolean isSkipped) {
+    ClusterUsers users = users(ClusterUsers.TIMEOUT);
+    users.set("default", List.of(rule));
+    var before = node.cluster.metadata().getUsersList();
+
+    assertThat(users.load(line, false).getSkippedUsersCount()).isEqualTo(isSkipped ? 1 : 0);
+    assertThat(node.cluster.metadata().getUsersList().equals(before)).isEqualTo(isSkipped);
+    assertThat(users.load(line, true).getUsersCount()).isOne();
+  }
+
+  @Test
+  void importThatEndsProtectedModeAddsNoOpenUser() {
+    String file = "user default on >secret ~* +@all\nuser guest on nopass ~* +@all";
+
+    assertThat(users(ClusterUsers.TIMEOUT).load(file, false).getSkippedUsersList())
+        .containsExactly("guest");
   }
 
   @Test
   void aclFileErrorQuotesTheWordAsTyped() {
-    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load("user u on Zoë"))
+    assertThatThrownBy(() -> users(ClusterUsers.TIMEOUT).load("user u on Zoë", false))
         .hasMessageContaining("'Zoë'");
   }
 
@@ -245,7 +281,8 @@ final class AclEnforcerTest {
          9) "user ada on nopass ~a\\"b\\\\\\\\ +@all"
         10) "user zo\\xc3\\xab off -@all"
         """;
-    assertThat(users(ClusterUsers.TIMEOUT).load(file).getUsersList()).containsExactly("ada", "zoë");
+    assertThat(users(ClusterUsers.TIMEOUT).load(file, false).getUsersList())
+        .containsExactly("ada", "zoë");
     ada.expect("AUTH ada any", "OK").expect("GET a\"b\\", "nil").expect("GET ab", NO_KEY);
   }
 

@@ -32,7 +32,7 @@ final class Redis8RulesTest {
             NodeCommands.names(node.context.registry().table()),
             () -> "",
             ClusterUsers.TIMEOUT)
-        .load(file);
+        .load(file, false);
   }
 
   private static List<String> unmatched(ImportUsersResponse response) {

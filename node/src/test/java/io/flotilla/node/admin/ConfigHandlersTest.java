@@ -96,7 +96,7 @@ final class ConfigHandlersTest {
     }
 
     @Override
-    public ImportUsersResponse importUsers(String file) {
+    public ImportUsersResponse importUsers(String file, boolean replaceAuthentication) {
       throw new AssertionError("unexpected import");
     }
   }

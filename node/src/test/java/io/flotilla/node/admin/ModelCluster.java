@@ -582,7 +582,7 @@ final class ModelCluster implements AutoCloseable {
     }
 
     @Override
-    public ImportUsersResponse importUsers(String file) {
+    public ImportUsersResponse importUsers(String file, boolean replaceAuthentication) {
       throw new UnsupportedOperationException();
     }
 

@@ -168,7 +168,7 @@ final class MetadataMemoryTest {
     String file =
         IntStream.range(0, 40).mapToObj(i -> "user u" + i + " " + rules).collect(joining("\n"));
 
-    assertThatThrownBy(() -> users.load(file))
+    assertThatThrownBy(() -> users.load(file, false))
         .hasMessageMatching("ERR line \\d+: this change needs \\d+ bytes .*");
     assertThat(node.cluster.metadata().getUsersList()).isEmpty();
   }
