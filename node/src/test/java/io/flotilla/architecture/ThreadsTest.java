@@ -46,6 +46,8 @@ final class ThreadsTest {
           entry("SentinelPort", "periodic tasks"),
           entry("StartupLog", "one"),
           entry("InitialMembersCheck", "one at a time"),
+          entry("ArchiveLocator", "one at a time"),
+          entry("LogRotation", "one"),
           entry("DirectoryRecovery", "the node does not serve"));
 
   /** Clients start nothing in these packages, whose platform threads need no entry. */
@@ -61,6 +63,7 @@ final class ThreadsTest {
           entry("IndexerThreads", "a few; at most one step for each index"),
           entry("IndexResources", "a few; less than one task for each segment"),
           entry("StorageUsage", "one survey at a time"),
+          entry("LogRotation", "none: its one timer thread is virtual"),
           entry("FaultMonitor", "one log line at a time"),
           entry("RunningNode", "one for timers and one for ACL changes"));
 

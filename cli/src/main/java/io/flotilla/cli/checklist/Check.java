@@ -4,11 +4,14 @@ import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.archiving.ArchiveStatus;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** The items of the checklist in docs/production.md#checklist. Released names never change. */
 public enum Check {
   HEALTH("troubleshooting.md"),
+  WRITES("migrating-from-redis.md#interruptions"),
+  EVICTION("memory.md#eviction"),
   REPLICAS("scaling.md#how-many-nodes-and-shards"),
   ZONES("scaling.md#spread-replicas-across-zones"),
   MEMBERS("consistency.md#failure-model"),
@@ -44,6 +47,8 @@ public enum Check {
   List<Finding> evaluate(ClusterStatus status, @Nullable ArchiveStatus archive) {
     return switch (this) {
       case HEALTH -> ClusterRules.health(status);
+      case WRITES -> List.of(ClusterRules.writes(status.getMigration()));
+      case EVICTION -> List.of(ClusterRules.eviction(status.getEvictionPolicy()));
       case REPLICAS -> List.of(ClusterRules.replicas(status));
       case ZONES -> List.of(ClusterRules.zones(status));
       case MEMBERS -> NodeRules.each(status, NodeRules::members);
@@ -67,7 +72,9 @@ public enum Check {
               node -> node.getEnvironment().getCertificateSecondsLeft());
       case PASSWORDS -> NodeRules.each(status, NodeRules::passwords);
       case TOKEN -> NodeRules.each(status, NodeRules::token);
-      case BACKUP -> List.of(ClusterRules.backup(archive));
+      case BACKUP ->
+          Stream.concat(Stream.of(ClusterRules.backup(archive)), NodeRules.archives(status))
+              .toList();
     };
   }
 

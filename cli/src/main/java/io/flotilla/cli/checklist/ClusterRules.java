@@ -4,6 +4,7 @@ import io.flotilla.cli.client.DurationText;
 import io.flotilla.proto.admin.ClockOffset;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.Health;
+import io.flotilla.proto.admin.MigrationStatus;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.Remedy;
 import io.flotilla.proto.admin.ShardStatus;
@@ -56,6 +57,29 @@ final class ClusterRules {
   private static String text(Remedy remedy) {
     return remedy.getAdvice()
         + (remedy.getCommand().isEmpty() ? "" : " Command: `" + remedy.getCommand() + "`.");
+  }
+
+  static Finding writes(MigrationStatus migration) {
+    return migration.getReadOnlyDatabases() == 0
+        ? Finding.pass("no migration rejects writes")
+        : Finding.failure(
+            "writes fail with READONLY, because a migration is in the state "
+                + migration.getState(),
+            "Finish or undo it as `flotilla status` says. For a standby, use --skip writes.");
+  }
+
+  static Finding eviction(String policy) {
+    if (policy.isEmpty()) {
+      return Finding.unknown(
+          "not reported by the connected node", "Name an upgraded node with --endpoint.");
+    }
+    String detail = "maxmemory-policy is " + policy;
+    return policy.equals("noeviction")
+        ? Finding.pass(detail)
+        : Finding.warning(
+            detail + ", which deletes acknowledged writes when memory is full",
+            "Run `flotilla config set maxmemory-policy noeviction`. For a cache, use --skip"
+                + " eviction.");
   }
 
   /** Returns the voters of each Raft group, by the group's name. */

@@ -3,6 +3,7 @@ package io.flotilla.cli.checklist;
 import static io.flotilla.cli.output.CellFormat.bytes;
 
 import io.flotilla.cli.client.DurationText;
+import io.flotilla.proto.admin.ArchiveLocation;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodeEnvironment;
 import io.flotilla.proto.admin.NodePhase;
@@ -16,11 +17,14 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
+import java.util.stream.Stream;
 
 /** The checks that each node must pass. docs/production.md explains their limits. */
 final class NodeRules {
   static final String REPEAT = "Run the check again in a few seconds.";
 
+  private static final String MOVE_ARCHIVE =
+      "Run `flotilla archive start` with an S3 bucket or a directory on other storage.";
   private static final String RESTART = ", and restart the nodes one at a time.";
 
   /** The rule of docs/memory.md#size-the-heap: 1.5 times the data, and this much. */
@@ -140,10 +144,33 @@ final class NodeRules {
     if (node.getShortOfList().contains("disk")) {
       return Finding.failure(detail, remedy);
     }
+    if (host.getArchiveLocation() == ArchiveLocation.ARCHIVE_LOCATION_DATA_VOLUME) {
+      return Finding.warning(
+          "the archive fills the data's volume, and is lost with it", MOVE_ARCHIVE);
+    }
     long reserveBytes = totalBytes / 100 * MIN_FREE_DISK_PERCENT;
     return node.getDiskFreeBytes() < reserveBytes || totalBytes - advisedBytes < reserveBytes
         ? Finding.warning(detail + ", and " + MIN_FREE_DISK_PERCENT + "% should stay free", remedy)
         : Finding.pass(detail);
+  }
+
+  /** Returns only the findings that do not pass. The disk check covers a shared volume. */
+  static Stream<Finding> archives(ClusterStatus status) {
+    return status.getNodesList().stream()
+        .flatMap(node ->
+            (switch (node.getEnvironment().getArchiveLocation()) {
+                  case ARCHIVE_LOCATION_DATA_DIRECTORY ->
+                      Stream.of(
+                          Finding.failure(
+                              "the archive is inside the data directory", MOVE_ARCHIVE));
+                  case ARCHIVE_LOCATION_UNKNOWN ->
+                      Stream.of(
+                          Finding.unknown(
+                              "cannot examine the archive's directory",
+                              "Mount it on every node. " + REPEAT));
+                  default -> Stream.<Finding>empty();
+                })
+                .map(finding -> finding.on(List.of(node.getName()))));
   }
 
   static Finding fsync(NodeStatus node) {
@@ -202,12 +229,16 @@ final class NodeRules {
     List<String> modes = List.of(host.getTlsClients(), host.getTlsNodes());
     String detail =
         "tls.clients is %s, tls.nodes is %s".formatted(host.getTlsClients(), host.getTlsNodes());
-    return modes.stream().allMatch("required"::equals)
-        ? Finding.pass(detail)
-        : Finding.failure(
-            detail,
-            "Create certificates with `flotilla cert`, and take both settings through accepted and"
-                + " used to required, with a rolling restart for each step.");
+    if (!modes.stream().allMatch("required"::equals)) {
+      return Finding.failure(
+          detail,
+          "Create certificates with `flotilla cert`, and take both settings through accepted and"
+              + " used to required, with a rolling restart for each step.");
+    }
+    return node.getHttp().getPort() != 0 && !node.getHttpTls()
+        ? Finding.warning(
+            "the console receives the admin token without TLS", "Set tls.http" + RESTART)
+        : Finding.pass(detail);
   }
 
   static Finding certificate(NodeStatus node) {

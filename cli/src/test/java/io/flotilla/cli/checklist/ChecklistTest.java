@@ -44,6 +44,7 @@ final class ChecklistTest {
 
   ChecklistTest() throws IOException {
     merge(status, "cluster_id: 'c' health: HEALTH_OK feature_level: 6 slots_served: 16384");
+    status.setEvictionPolicy("noeviction");
     status.addShardsBuilder();
     for (int i = 1; i <= 3; i++) {
       merge(status.addNodesBuilder(), NODE.formatted(i));
@@ -112,6 +113,10 @@ final class ChecklistTest {
           DISK         | WARNING | environment { data_bytes: 2147483648 }            | may take 10.5 GiB
           DISK         | WARNING | environment { index_bytes: 2147483648 }           | may take 9.0 GiB
           DISK         | UNKNOWN | disk_total_bytes: 0                               | no size
+          DISK         | WARNING | environment { archive_location: 2 }               | the data's volume
+          BACKUP       | FAILURE | environment { archive_location: 3 }               | inside the data
+          BACKUP       | UNKNOWN | environment { archive_location: 4 }               | cannot examine
+          TLS          | WARNING | http { port: 8080 }                               | without TLS
           FSYNC        | PASS    | environment { fsync_millis: 9 }                   | less than 10 ms
           FSYNC        | WARNING | environment { fsync_millis: 10 }                  | 10 ms or more
           FSYNC        | FAILURE | environment { fsync_millis: 50 }                  | 50 ms or more
@@ -148,6 +153,9 @@ final class ChecklistTest {
           HEALTH  | WARNING | warnings: 'n3 is passed over'                     | passed over
           HEALTH  | PASS    | warnings: 'the cluster tolerates no node failure' | 16384 slots
           HEALTH  | UNKNOWN | health: HEALTH_UNSPECIFIED                        | not ok
+          WRITES  | FAILURE | migration { read_only_databases: 16 }             | READONLY
+          EVICTION | WARNING | eviction_policy: 'allkeys-lru'                   | allkeys-lru
+          EVICTION | UNKNOWN | eviction_policy: ''                              | not reported
           VERSION | WARNING | feature_level: 5                                  | is at level 5
           """)
   void statusIsEvaluated(Check check, Result result, String change, String detail)
@@ -204,7 +212,8 @@ final class ChecklistTest {
   void nodeThatReportsNothingPassesNoCheckOfItsOwn() {
     n3().clearEnvironment().clearClock().setVersion("0.3.0");
     assertThat(checksWith(Result.PASS))
-        .containsExactly(Check.HEALTH, Check.REPLICAS, Check.ZONES, Check.BACKUP);
+        .containsExactly(
+            Check.HEALTH, Check.WRITES, Check.EVICTION, Check.REPLICAS, Check.ZONES, Check.BACKUP);
     assertThat(checksWith(Result.WARNING)).containsExactly(Check.VERSION);
     assertThat(checklist().exitCode()).isEqualTo(ExitCode.INCOMPLETE);
     assertResult(Check.TLS, Result.UNKNOWN, "not reported by version 0.3.0");

@@ -215,6 +215,7 @@ final class ClusterStatuses {
         .addAllWarnings(RedisReplicaWarnings.of(nodes, state.getLiveMigration()))
         .addAllWarnings(IndexStatuses.warnings(responses.values()))
         .addAllSearchIndexes(IndexStatuses.of(state, shards, responses))
+        .setEvictionPolicy(ClusterSettings.MAXMEMORY_POLICY.in(state).configName())
         .setLeaderZone(ClusterSettings.LEADER_ZONE.in(state))
         .setEpoch(state.getEpoch())
         .setFeatureLevel(state.getFeatureLevel())

@@ -1,5 +1,6 @@
 package io.flotilla.node.guards;
 
+import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.metrics.LogThrottle;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -18,8 +19,8 @@ import org.slf4j.LoggerFactory;
  * Writes and fsyncs one block of a scratch file every second. Unlike the log's writes, this work is
  * the same on all nodes, so their latencies are comparable, and it continues on an idle node.
  *
- * <p>The file is unlinked as soon as it is open. It holds no data, so a failure does not halt the
- * node. Thread-safe; the I/O runs on a dedicated thread.
+ * <p>The file stays linked, because ZFS and Btrfs may skip the fsync of an unlinked one. It holds
+ * no data, so a failure does not halt the node. Thread-safe; the I/O runs on a dedicated thread.
  */
 public final class DiskProbe implements AutoCloseable {
   private static final Logger log = LoggerFactory.getLogger(DiskProbe.class);
@@ -38,7 +39,7 @@ public final class DiskProbe implements AutoCloseable {
   private volatile boolean closed;
 
   private DiskProbe(Path directory) {
-    file = directory.resolve("disk-probe");
+    file = directory.resolve(DataDirectory.PROBE);
   }
 
   /** Starts probing the disk that holds the directory. */
@@ -75,11 +76,7 @@ public final class DiskProbe implements AutoCloseable {
     LogThrottle warnings = new LogThrottle(Duration.ofMinutes(10));
     while (!closed) {
       try (FileChannel channel =
-          FileChannel.open(
-              file,
-              StandardOpenOption.CREATE,
-              StandardOpenOption.WRITE,
-              StandardOpenOption.DELETE_ON_CLOSE)) {
+          FileChannel.open(file, StandardOpenOption.CREATE, StandardOpenOption.WRITE)) {
         probe(channel);
       } catch (IOException e) {
         pendingWrite = null;

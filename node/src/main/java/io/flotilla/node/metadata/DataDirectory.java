@@ -61,6 +61,9 @@ import org.slf4j.LoggerFactory;
  * allowed to block.
  */
 public final class DataDirectory implements AutoCloseable {
+  /** A scratch file for measuring the disk. */
+  public static final String PROBE = "disk-probe";
+
   private static final Logger log = LoggerFactory.getLogger(DataDirectory.class);
 
   private static final String LOCK = "node.lock";
@@ -190,7 +193,8 @@ public final class DataDirectory implements AutoCloseable {
       List<String> unexpected =
           found
               .map(p -> String.valueOf(p.getFileName()))
-              .filter(n -> !n.equals(LOCK) && !IdentityFile.isOwn(n) && !n.equals("lost+found"))
+              .filter(
+                  n -> !List.of(LOCK, PROBE, "lost+found").contains(n) && !IdentityFile.isOwn(n))
               .sorted()
               .toList();
       if (!unexpected.isEmpty()) {

@@ -31,7 +31,8 @@ record EnvironmentReporter(
     NodeTls tls,
     ClusterSecret secret,
     ClientServer clients,
-    InitialMembersCheck members) {
+    InitialMembersCheck members,
+    ArchiveLocator archive) {
   private static final Path MAX_MAP_COUNT = Path.of("/proc/sys/vm/max_map_count");
 
   NodeEnvironment report(List<LocalIndex> indexes) {
@@ -59,6 +60,7 @@ record EnvironmentReporter(
                 && config.of(ConfigKeys.SENTINEL_PASSWORD_FILE).isEmpty())
         .setTokenRequired(secret.isRequired())
         .setHasInitialMembers(members.areListed())
+        .setArchiveLocation(archive.location())
         .build();
   }
 

@@ -705,7 +705,8 @@ public final class RunningNode implements AutoCloseable {
             tls,
             secret,
             clientServer,
-            new InitialMembersCheck(config)));
+            new InitialMembersCheck(config),
+            new ArchiveLocator(directory.path(), () -> metadata.state().getArchive())));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
     resources.push(archive.start());

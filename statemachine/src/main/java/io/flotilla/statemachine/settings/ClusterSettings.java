@@ -79,7 +79,7 @@ public final class ClusterSettings {
       limit("hll-sparse-max-bytes", BYTES, DEFAULT.hllSparseMaxBytes());
 
   public static final ClusterSetting<Long> MAXMEMORY = number("maxmemory", BYTES, 0);
-  private static final ClusterSetting<EvictionPolicy> MAXMEMORY_POLICY =
+  public static final ClusterSetting<EvictionPolicy> MAXMEMORY_POLICY =
       add(
               "maxmemory-policy",
               choice(
