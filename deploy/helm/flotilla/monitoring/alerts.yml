@@ -215,6 +215,13 @@ groups:
         annotations:
           summary: "The Redis replica {{ $labels.replica }} of {{ $labels.instance }} is disconnected or still synchronizing. Check its log."
           manual: docs/troubleshooting.md#a-redis-replica-is-behind
+      - alert: FlotillaStandbyLags
+        expr: flotilla_standby_lag_seconds > 30
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The cluster of {{ $labels.instance }} lacks recent writes of the source that it follows. Check flotilla follow."
+          manual: docs/second-region.md#watch-the-lag
       - alert: FlotillaArchiveNewHistory
         expr: time() - flotilla_archive_history_start_seconds < 3600
         labels: {severity: warning}

@@ -116,6 +116,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new LeaveCommand(context))
             .addSubcommand(
                 new CommandLine(new MigrationCommand())
+                    .addSubcommand(new MigrationCommand.TakeOver(context))
                     .addSubcommand(new MigrationCommand.Abandon(context)))
             .addSubcommand(
                 new CommandLine(new ConfigCommand())

@@ -85,7 +85,7 @@ final class JsonReference {
           document(ArchiveExport.getDescriptor(), "archive export"),
           document(FollowReport.getDescriptor(), "follow"),
           document(LeaveReport.getDescriptor(), "leave"),
-          document(MigrationStatus.getDescriptor(), "migration abandon"),
+          document(MigrationStatus.getDescriptor(), "migration take-over", "migration abandon"),
           document(GetConfigResponse.getDescriptor(), "config get"),
           document(SetConfigResponse.getDescriptor(), "config set"),
           document(ResetConfigResponse.getDescriptor(), "config reset"),

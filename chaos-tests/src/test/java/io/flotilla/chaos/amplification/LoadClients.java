@@ -118,7 +118,9 @@ final class LoadClients implements Closeable {
       // Of nine consecutive clients, each has another pair of node and shard.
       int tag = formRequests.isEmpty() ? (client + client / plain.size()) % TAGS.size() : 0;
       start(
-          load.plain() ? plain.get(client % plain.size()) : leaders.get(tag),
+          load.plain() || workload == Workload.REPLICA
+              ? plain.get(client % plain.size())
+              : leaders.get(tag),
           load.pace(),
           expand(workload.opening, tag),
           () -> formRequests.isEmpty() ? expand(workload.repeated, tag) : formRequests);

@@ -8,6 +8,9 @@ import io.flotilla.chaos.cluster.ProcessCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -150,6 +153,37 @@ final class CutOverTest extends FollowFixture {
 
     assertThat(cutOver(source.url()).awaitExit(1)).contains("--accept unstoppable-scripts");
     cutOver(source.url(), "--writes-stopped").awaitExit(0);
+  }
+
+  @Test
+  void sourceThatIgnoresTheRefusalIsFound() throws IOException {
+    Source source = source();
+    Relay relay = closeLater(new Relay(source));
+    relay.simulate("SETRANGE flotilla:follow:probe 0 ", "0");
+
+    assertThat(cutOver(relay.url()).awaitExit(11)).contains("ignores min-replicas-to-write");
+    assertThat(source.call("SET key v")).isEqualTo("OK");
+  }
+
+  @Test
+  void databasesAreCopiedUnderLoad() throws IOException {
+    Source source = source();
+    try (ScheduledExecutorService application = Executors.newScheduledThreadPool(3)) {
+      for (int database = 0; database < 3; database++) {
+        Client client = select(source, database);
+        AtomicInteger writes = new AtomicInteger();
+        var unused =
+            application.scheduleWithFixedDelay(
+                () -> client.call("INCR", "key:" + writes.incrementAndGet() % 300),
+                0,
+                2,
+                TimeUnit.MILLISECONDS);
+      }
+
+      assertThat(
+              cutOver(source.url(), "--keep-databases", "--confirm-command=sleep 5").awaitExit(0))
+          .doesNotContain("after it was copied", "belongs to another shard");
+    }
   }
 
   @Test

@@ -212,7 +212,8 @@ final class FollowCommandTest extends FollowFixture {
         directory() + "/ca.crt");
     // The rules of the manual.
     source.call(
-        "ACL SETUSER follow on >s3cret ~* +@read +@connection +info +time +psync +replconf +function|dump +cluster|nodes +config|get +config|set");
+        "ACL SETUSER follow on >s3cret ~* +@read +@connection +info +time +psync +replconf +function|dump +cluster|nodes +config|get +config|set",
+        "(+setrange ~flotilla:follow:*)");
     Files.writeString(directory().resolve("password"), "\ufeffs3cret\r\n");
     String library = "#!lua name=NAME\nredis.register_function('NAME', function() return 7 end)";
     source.call("FUNCTION LOAD", library.replace("NAME", "first"));
@@ -240,15 +241,23 @@ final class FollowCommandTest extends FollowFixture {
   }
 
   @Test
-  void flotillaSourceNeedsStoppedWriters() throws IOException {
+  void cutOverStopsAFlotillaSource() throws IOException {
     try (ProcessCluster other = ProcessCluster.startStable(1, "--plain")) {
       int port = other.client(0).getPort() + TestPorts.PLAIN_OFFSET;
       String url = "redis://127.0.0.1:" + port;
       try (Client client = new Client(port)) {
         client.call("SET order paid");
       }
-      assertThat(cutOver(url).awaitExit(1)).contains("is a Flotilla cluster", "--writes-stopped");
-      assertThat(cutOver(url, "--writes-stopped").awaitExit(0)).contains("0 differ");
+      assertThat(cutOver("redis://127.0.0.1:" + other.client(0).getPort()).awaitExit(1))
+          .contains("only at a plain port", "--writes-stopped");
+      assertThat(cutOver(url).awaitExit(0)).contains("0 differ", "keeps refusing them.");
+      other.down();
+      other.up();
+      try (Client client = new Client(port)) {
+        assertThatThrownBy(() -> client.call("SET order lost")).hasMessageStartingWith("READONLY");
+        assertThat(client.call("CONFIG SET min-replicas-to-write 0")).isEqualTo("OK");
+        assertThat(client.call("SET order returned")).isEqualTo("OK");
+      }
     }
     awaitInFlotilla("GET order", "paid");
   }

@@ -97,18 +97,63 @@ final class LeaveTest extends FollowFixture {
     }
   }
 
-  /** A restart does this if the configuration file still has replicaof. */
   @Test
-  void promotedTargetThatReconnectsKeepsItsWrites() throws IOException {
-    Source redis = source();
-    leave(redis.url()).awaitExit(0);
+  void promotedTargetThatRestartsAsAReplicaKeepsItsWrites() throws IOException {
+    Source redis = source("--replicaof", "127.0.0.1", "" + plainPort());
+    redis.await("INFO replication", "master_link_status:up");
+    assertThat(leave(redis.url()).awaitExit(0)).contains("`replicaof`", "persists nothing");
     redis.call("SET later kept");
 
-    redis.call("REPLICAOF 127.0.0.1 " + (cluster().client(0).getPort() + TestPorts.PLAIN_OFFSET));
-
+    redis.restart();
     Awaitility.await()
-        .untilAsserted(() -> assertThat(cluster().log(0)).contains("may have newer data than it"));
+        .untilAsserted(
+            () -> assertThat(redis.log()).contains("NOMASTERLINK", "newer data than it"));
+    assertThat(leave(redis.url(), "--undo").awaitExit(1)).contains("--replace");
+    assertThat(leave(redis.url(), "--replace").awaitExit(0)).contains("promoted with its data");
+
     assertThat(redis.call("GET later")).isEqualTo("kept");
+    assertWritable(redis, false);
+  }
+
+  @Test
+  void promotionSurvivesARestartWithAWritableFile() throws IOException {
+    Path file = Files.createTempDirectory(directory(), "redis").resolve("redis.conf");
+    Files.writeString(file, "min-replicas-to-write 1000012345\n");
+    Source redis = closeLater(new Source(file, List.of()));
+    assertThat(leave(redis.url(), "--check").awaitExit(0)).contains("min-replicas-to-write");
+
+    leave(redis.url(), "--standby").awaitExit(0);
+    assertThat(file).content().contains("replicaof", "flotilla-standby");
+    assertThat(leave(redis.url(), "--take-over").awaitExit(1)).contains("still responds");
+    leave(redis.url()).awaitExit(0);
+    redis.restart();
+
+    assertWritable(redis, false);
+  }
+
+  @Test
+  void sentinelAndUnknownSettingsBlock() throws IOException {
+    Source monitored = source();
+    closeLater(new Sentinel(directory(), monitored));
+    Source closed = source("--rename-command", "CONFIG", "");
+
+    assertThat(leave(monitored.url()).awaitExit(1)).contains("SENTINEL REMOVE");
+    assertThat(leave(monitored.url(), "--standby").awaitExit(1)).contains("SENTINEL REMOVE");
+    assertThat(leave(closed.url()).awaitExit(1)).contains("unchecked", "replica-read-only");
+    leave(closed.url(), "--accept=unchecked").awaitExit(0);
+  }
+
+  @Test
+  void differentLibrariesPreventThePromotion() throws IOException {
+    inFlotilla("FUNCTION LOAD", "#!lua name=a\nredis.register_function('a', function() end)");
+    Source redis =
+        source("--replicaof", "127.0.0.1", "" + plainPort(), "--replica-read-only", "no");
+    redis.await("FUNCTION LIST", "library_name");
+    redis.call("FUNCTION FLUSH");
+    redis.call("CONFIG SET replica-read-only yes");
+
+    assertThat(leave(redis.url()).awaitExit(5)).contains("function libraries differ");
+    assertWritable(redis, true);
   }
 
   @Test

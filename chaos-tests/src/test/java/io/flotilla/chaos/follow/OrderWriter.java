@@ -43,7 +43,7 @@ final class OrderWriter implements AutoCloseable {
 
   void switchAfterRefusal(int port) {
     Awaitility.await("a write fails").until(task::isDone);
-    assertThat(task.exceptionNow()).hasMessageContaining("NOREPLICAS");
+    assertThat(task.exceptionNow()).hasMessageMatching("(NOREPLICAS|READONLY) .*");
     System.out.println("Writes acknowledged by the source: " + acknowledged);
     client.close();
     client = new Client(port);

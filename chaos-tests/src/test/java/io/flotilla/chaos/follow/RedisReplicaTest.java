@@ -163,6 +163,70 @@ final class RedisReplicaTest extends FollowFixture {
   }
 
   @Test
+  void fileThatWouldEndTheReplicaIsNotSent() throws IOException {
+    Source replica = source();
+    assumeTrue(!replica.supports("JSON.SET"));
+    replica.call("SET own data");
+    inFlotilla("JSON.SET document $ {}");
+
+    replica.call("REPLICAOF 127.0.0.1 " + plainPort(0));
+
+    Awaitility.await().untilAsserted(() -> assertThat(replica.log()).contains("module ReJSON"));
+    assertThat(replica.call("GET own")).isEqualTo("data");
+  }
+
+  @Test
+  void otherClusterAndClusterPortSendNoStream() {
+    try (Client plain = flotilla();
+        Client clustered = new Client(cluster().client(0).getPort())) {
+      assertThatThrownBy(() -> plain.call("PSYNC f107111a" + "0".repeat(32) + " 1"))
+          .hasMessageContaining("another Flotilla cluster");
+      assertThatThrownBy(() -> clustered.call("PSYNC ? -1")).hasMessageContaining("plain port");
+    }
+  }
+
+  @Test
+  void storedResultsAreReproduced() throws IOException {
+    Source replica = replicaOf(plainPort(0));
+    for (String command :
+        List.of(
+            "ZADD {r}x 0.1 a 0.7 b 3 c",
+            "ZADD {r}y 0.2 a 1e-9 b",
+            "ZADD {r}z 0.3 a",
+            "ZUNIONSTORE {r}sum 3 {r}x {r}y {r}z WEIGHTS 0.9 3 7",
+            "ZINTERSTORE {r}max 2 {r}x {r}y AGGREGATE MAX",
+            "ZDIFFSTORE {r}diff 2 {r}x {r}z",
+            "ZRANGESTORE {r}range {r}x (0.1 +inf BYSCORE",
+            "SORT {r}x ALPHA DESC STORE {r}sorted",
+            "SETBIT {r}bits 9999999 1",
+            "BITOP NOT {r}not {r}bits")) {
+      inFlotilla(command);
+    }
+
+    inFlotilla("SET last v");
+    replica.await("GET last", "v");
+    try (Client client = flotilla()) {
+      for (String key : List.of("sum", "max", "diff", "range")) {
+        assertThat(scores(client.list("ZRANGE {r}" + key + " 0 -1 WITHSCORES")))
+            .isEqualTo(
+                scores(
+                    List.of(
+                        replica
+                            .call("ZRANGE {r}" + key + " 0 -1 WITHSCORES")
+                            .split("[\\[\\], ]+", -1))));
+      }
+    }
+    assertThat(replica.call("LRANGE {r}sorted 0 -1")).isEqualTo("[c, b, a]");
+    assertThat(replica.call("BITCOUNT {r}not")).isEqualTo("9999999");
+    assertThat(replica.call("INFO commandstats")).doesNotContain("cmdstat_restore");
+  }
+
+  /** Servers print the same score with different digits. */
+  private static List<Double> scores(List<String> reply) {
+    return reply.stream().filter(each -> each.matches("\\d.*")).map(Double::valueOf).toList();
+  }
+
+  @Test
   void replicaLogsInAsItsUser() throws IOException {
     inFlotilla("ACL SETUSER replica on >secret +psync +replconf +ping");
     inFlotilla("ACL SETUSER operator on >secret +@all -sync");

@@ -5,14 +5,20 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
+import java.net.ConnectException;
 import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicReference;
 import org.awaitility.Awaitility;
 import org.jspecify.annotations.Nullable;
@@ -24,7 +30,8 @@ final class Relay implements AutoCloseable {
   private final AtomicReference<@Nullable String> trigger = new AtomicReference<>();
   private final Semaphore releases = new Semaphore(0);
   private final Map<String, String> simulated = new ConcurrentHashMap<>();
-  private final int sourcePort;
+  private volatile int sourcePort;
+  private volatile Duration delay = Duration.ZERO;
   private volatile Runnable beforeInfo = () -> {};
   private volatile String heldText = "";
   private boolean cut;
@@ -46,6 +53,20 @@ final class Relay implements AutoCloseable {
     return "redis://127.0.0.1:" + listener.getLocalPort();
   }
 
+  /** Sends later connections to another server. */
+  void redirect(int serverPort) {
+    sourcePort = serverPort;
+  }
+
+  /** Adds this much to every round trip, without limiting the throughput. */
+  void delay(Duration roundTrip) {
+    delay = roundTrip.dividedBy(2);
+  }
+
+  boolean isHolding() {
+    return releases.hasQueuedThreads();
+  }
+
   /** Holds the connection that next sends the first text, when it sends the second. */
   void hold(String after, String at) {
     heldText = at;
@@ -65,11 +86,21 @@ final class Relay implements AutoCloseable {
   }
 
   void awaitHeld() {
-    Awaitility.await("a request is held").until(releases::hasQueuedThreads);
+    Awaitility.await("a request is held").until(this::isHolding);
   }
 
   void release() {
     releases.release();
+  }
+
+  /** Forgets what to hold, and closes the connection of a request that is being held. */
+  synchronized void dropHeld() throws IOException {
+    trigger.set(null);
+    if (isHolding()) {
+      cut();
+      release();
+      heal();
+    }
   }
 
   synchronized void cut() throws IOException {
@@ -98,7 +129,13 @@ final class Relay implements AutoCloseable {
       client.close();
       return;
     }
-    Socket server = new Socket(InetAddress.getLoopbackAddress(), sourcePort);
+    Socket server;
+    try {
+      server = new Socket(InetAddress.getLoopbackAddress(), sourcePort);
+    } catch (ConnectException serverIsDown) {
+      client.close();
+      return;
+    }
     sockets.addAll(List.of(client, server));
     Thread.startVirtualThread(() -> forward(client, server, true));
     Thread.startVirtualThread(() -> forward(server, client, false));
@@ -108,7 +145,9 @@ final class Relay implements AutoCloseable {
     byte[] buffer = new byte[64 << 10];
     boolean armed = false;
     try (from;
-        to) {
+        to;
+        ScheduledExecutorService inTransit =
+            Executors.newSingleThreadScheduledExecutor(Thread.ofVirtual().factory())) {
       to.setTcpNoDelay(true);
       for (int count = 0; count >= 0; count = from.getInputStream().read(buffer)) {
         String text = requests ? new String(buffer, 0, count, ISO_8859_1) : "";
@@ -122,10 +161,18 @@ final class Relay implements AutoCloseable {
           releases.acquireUninterruptibly();
         }
         String script = simulated.get(text);
-        if (script == null) {
-          to.getOutputStream().write(buffer, 0, count);
+        byte[] bytes = script == null ? Arrays.copyOf(buffer, count) : script.getBytes(ISO_8859_1);
+        if (delay.isZero()) {
+          to.getOutputStream().write(bytes);
         } else {
-          to.getOutputStream().write(script.getBytes(ISO_8859_1));
+          var unused =
+              inTransit.schedule(
+                  () -> {
+                    to.getOutputStream().write(bytes);
+                    return bytes.length;
+                  },
+                  delay.toNanos(),
+                  TimeUnit.NANOSECONDS);
         }
       }
     } catch (IOException closed) {

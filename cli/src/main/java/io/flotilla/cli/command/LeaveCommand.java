@@ -12,6 +12,7 @@ import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.follow.Leave;
 import io.flotilla.cli.follow.LeaveOptions;
 import io.flotilla.cli.follow.LeaveReports;
+import io.flotilla.cli.follow.RedisTakeover;
 import io.flotilla.cli.redis.Connector;
 import io.flotilla.cli.redis.RedisUrl;
 import io.flotilla.cli.redis.SentinelOptions;
@@ -22,6 +23,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Option;
@@ -47,6 +49,18 @@ public final class LeaveCommand extends ClusterCommand {
 
   @Option(names = "--check", description = "Only check that the target can hold the data.")
   private boolean checkOnly;
+
+  @Option(
+      names = "--standby",
+      description =
+          "Only attach the target, as a replica that neither another cluster nor this one after a takeover can overwrite.")
+  private boolean standby;
+
+  @Option(
+      names = "--take-over",
+      description =
+          "Promote a standby while the cluster is unreachable. It may lack the last writes.")
+  private boolean takeOver;
 
   @Option(
       names = "--undo",
@@ -151,11 +165,12 @@ public final class LeaveCommand extends ClusterCommand {
 
   @Override
   public Integer call() {
-    if (checkOnly && undo) {
-      throw badOptions("--check and --undo cannot be used together.");
+    long modes = Stream.of(checkOnly, standby, takeOver, undo).filter(given -> given).count();
+    if (modes > 1) {
+      throw badOptions("Give only one of --check, --standby, --take-over and --undo.");
     }
-    if ((checkOnly || undo) && (confirm || confirmCommand != null)) {
-      throw badOptions("--check and --undo take no confirmation.");
+    if (modes > 0 && (confirm || confirmCommand != null)) {
+      throw badOptions("--check, --standby, --take-over and --undo take no confirmation.");
     }
     if (!LeaveOptions.ACCEPTABLE.containsAll(accepted)) {
       throw badOptions("--accept takes " + String.join(", ", LeaveOptions.ACCEPTABLE) + ".");
@@ -172,7 +187,15 @@ public final class LeaveCommand extends ClusterCommand {
             Set.copyOf(accepted),
             maxPause,
             FollowCommand.confirmation(context, confirm, confirmCommand));
-    LeaveReport report;
+    LeaveReport report =
+        takeOver
+            ? RedisTakeover.run(connector(), () -> connection.open(context, RPC_TIMEOUT), options)
+            : leave(options);
+    ViewCommands.show(context, output, report, views -> LeaveReports.format(report));
+    return (report.getBlockersCount() > 0 ? ExitCode.REFUSED : ExitCode.OK).number();
+  }
+
+  private LeaveReport leave(LeaveOptions options) {
     try (Leave leave =
         new Leave(
             context,
@@ -180,10 +203,8 @@ public final class LeaveCommand extends ClusterCommand {
             () -> connection.open(context, RPC_TIMEOUT),
             node -> connection.open(context, node, RPC_TIMEOUT),
             options)) {
-      report = undo ? leave.undo() : leave.run(checkOnly);
+      return undo ? leave.undo() : standby ? leave.keepStandby() : leave.run(checkOnly);
     }
-    ViewCommands.show(context, output, report, views -> LeaveReports.format(report));
-    return (report.getBlockersCount() > 0 ? ExitCode.REFUSED : ExitCode.OK).number();
   }
 
   private Connector connector() {

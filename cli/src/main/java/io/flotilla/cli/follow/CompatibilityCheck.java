@@ -3,7 +3,6 @@ package io.flotilla.cli.follow;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.redis.RedisConnection;
 import io.flotilla.cli.redis.RedisSource;
-import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.cli.redis.SourceIndexes;
 import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.admin.ClusterStatus;
@@ -329,7 +328,8 @@ final class CompatibilityCheck {
   }
 
   private void settings(RedisConnection master) throws IOException {
-    if (!options.writesStopped() && source.masters().stream().anyMatch(ServerInfo::isFlotilla)) {
+    if (!options.writesStopped()
+        && source.masters().stream().anyMatch(WriteRefusal::isUnstoppable)) {
       report.addFindings(WriteRefusal.UNSTOPPABLE);
     }
     for (String name : SETTINGS) {
@@ -350,7 +350,7 @@ final class CompatibilityCheck {
     if (!source.connector().url().password().isEmpty()
         || master.tryCall("ACL", "USERS").elements().size() > 1) {
       report.addFindings(
-          "Users and passwords are not copied. Load them with `flotilla acl import`.");
+          "Users and passwords are not copied. Load them with `flotilla acl import` before the cut-over.");
     }
   }
 

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.cli.redis.WriteProbe;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.follow.FollowReport;
 import io.flotilla.proto.follow.OriginalSettings;
@@ -218,6 +219,9 @@ final class CutOver {
         refusal.begin(server, source);
       }
       report.setKeys(verify(pause, othersWrite));
+      if (!options.writesStopped()) {
+        testRefusal(pause, report);
+      }
       if (!refusal.commit()) {
         throw timedOut();
       }
@@ -231,6 +235,27 @@ final class CutOver {
       timeout.cancel(false);
       timer.shutdown();
       refusal.abort();
+    }
+  }
+
+  /** A server can accept the setting without enforcing it. */
+  private void testRefusal(Stopwatch pause, FollowReport.Builder report) throws IOException {
+    for (ServerInfo master : source.masters()) {
+      WriteProbe probe = source.probeWrite(master.address());
+      requireTime(pause);
+      if (probe.outcome() == WriteProbe.Outcome.ACCEPTS) {
+        throw failure(
+            "still-writing",
+            "The source at "
+                + master.address()
+                + " ignores min-replicas-to-write. Stop the writers yourself and pass --writes-stopped.");
+      }
+      if (probe.outcome() == WriteProbe.Outcome.UNKNOWN) {
+        report.setRefusalUntested(probe.reply());
+      }
+      if (master.isFlotilla()) {
+        report.setSourceMigrationId(refusal.value());
+      }
     }
   }
 

@@ -70,10 +70,14 @@ public final class FollowReports {
         report.getSkippedCount() == 0
             ? ", 0 differ from the source."
             : ", equal to the source except for:" + lines("  ", report.getSkippedList()));
-    if (report.getUndoCommandsCount() > 0) {
+    if (!report.getRefusalUntested().isEmpty()) {
+      text.append("\nWarning: the source is set to refuse writes, but that could not be tested: ")
+          .append(TerminalText.line(report.getRefusalUntested()));
+    } else if (report.getUndoCommandsCount() > 0) {
       text.append("\nThe source has refused writes for ")
           .append(Stopwatch.seconds(Duration.ofMillis(report.getRefusedMillis())))
-          .append(", and keeps refusing them until it restarts.");
+          .append(", and keeps refusing them")
+          .append(report.getSourceMigrationId().isEmpty() ? " until it restarts." : ".");
     } else {
       text.append("\nThe source still accepts writes, which are no longer copied.");
     }
@@ -97,7 +101,11 @@ public final class FollowReports {
             ? "."
             : " and run:" + lines("  ", report.getUndoCommandsList()));
     return text.append(
-            "\nTo go back later, run `flotilla leave " + report.getSource() + " --replace`.\n")
+            report.getSourceMigrationId().isEmpty()
+                ? "\nTo go back later, run `flotilla leave " + report.getSource() + " --replace`.\n"
+                : "\nTo make the source this cluster's standby, run `flotilla follow` there with --replace-migration "
+                    + report.getSourceMigrationId()
+                    + ".\n")
         .toString();
   }
 

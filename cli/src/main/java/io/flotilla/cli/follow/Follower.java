@@ -12,6 +12,7 @@ import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.StreamPosition;
 import io.flotilla.proto.follow.SyncIndexesRequest;
 import io.flotilla.proto.follow.SyncLibrariesRequest;
+import io.flotilla.proto.metadata.LiveMigration;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.HashSet;
@@ -55,6 +56,7 @@ final class Follower implements AutoCloseable {
   private static final Duration STREAM_WAIT = Duration.ofSeconds(1);
 
   private static final Duration SLOW_ROUND = Duration.ofSeconds(20);
+  private static final Duration INDEX_INTERVAL = Duration.ofSeconds(30);
   private static final int KEYS_PER_COPY = 3_000;
 
   private final RedisSource source;
@@ -67,6 +69,9 @@ final class Follower implements AutoCloseable {
   private final KeyCopier copier;
   private final FullScan scan;
   private final ReplicationLinks links;
+  private final CopyPoint point;
+  private final String migrationId;
+  private List<String> checkedSourceIds = List.of();
 
   /** Pending large keys that wait for their cool-down. */
   private Set<KeyName> postponed;
@@ -75,6 +80,7 @@ final class Follower implements AutoCloseable {
   private List<StreamPosition> copiedUpTo;
 
   private Stopwatch lag = new Stopwatch();
+  private Stopwatch indexesCompared = new Stopwatch();
   private boolean roundWasComplete;
   private long definitionsVersion;
   private long cleanedUpToFence;
@@ -92,6 +98,7 @@ final class Follower implements AutoCloseable {
       FollowOptions options,
       CheckpointFile checkpoint,
       FollowCheckpoint from,
+      CopyPoint.Recorder recorder,
       FollowProgress progress)
       throws IOException {
     this.source = source;
@@ -107,6 +114,8 @@ final class Follower implements AutoCloseable {
     this.copier = new KeyCopier(source, target, options, changes, problems);
     this.scan = new FullScan(source, target, copier, options.databases(), from.getScansList());
     this.links = new ReplicationLinks(source, changes, from.getPositionsList());
+    this.migrationId = from.getMigrationId();
+    this.point = new CopyPoint(recorder);
     this.postponed = new HashSet<>(from.getPendingList());
     this.copiedUpTo = from.getPositionsList();
     if (options.cutOver() || from.getRescan()) {
@@ -194,6 +203,8 @@ final class Follower implements AutoCloseable {
             .clearOtherWrittenDatabases()
             .addAllOtherWrittenDatabases(changes.otherWrittenDatabases())
             .putAllMultiSlotWrites(changes.multiSlotWrites()));
+    links.copied(copiedUpTo);
+    point.reportIfDue(problems.count());
     progress.recovered();
     showStatus(0);
     Pause.of(ROUND_INTERVAL.minus(step.elapsed()));
@@ -231,6 +242,7 @@ final class Follower implements AutoCloseable {
 
   private void refresh() throws IOException {
     source.refresh();
+    requireSameCluster();
     links.leaveStoppingMasters();
     if (!options.cutOver()) { // A process with another checkpoint may have cut over.
       WriteRefusal.requireAbsent(source);
@@ -245,12 +257,23 @@ final class Follower implements AutoCloseable {
     links.update();
   }
 
+  /** A node keeps its run ID when an unsafe recovery gives its cluster another. */
+  private void requireSameCluster() throws IOException {
+    List<String> ids = RecordedMigration.runIds(source);
+    if (!ids.equals(checkedSourceIds)) {
+      LiveMigration latest = target.migration();
+      if (latest.getId().equals(migrationId)) {
+        new RecordedMigration(latest, source, options).requireSameCluster();
+      }
+      checkedSourceIds = ids;
+    }
+  }
+
   /** After a restart without persistence, Flotilla may have the only copy of the data. */
   private void requireDataSurvived() throws IOException {
     long sourceKeys = options.databases().sum(source, ServerInfo::keys);
     long targetKeys = target.countKeys(options.databases());
     if (2 * (targetKeys - sourceKeys) > targetKeys / source.masters().size()) {
-      String migrationId = checkpoint.get().getMigrationId();
       throw new CliException(
           ExitCode.REFUSED,
           "source-lost-data",
@@ -309,6 +332,7 @@ final class Follower implements AutoCloseable {
 
   private void round(boolean mayPostpone) throws IOException {
     Stopwatch started = new Stopwatch();
+    long startMillis = System.currentTimeMillis();
     copier.resetSlowest();
     long fence = target.fence();
     refresh();
@@ -320,7 +344,11 @@ final class Follower implements AutoCloseable {
     postponed.retainAll(keys);
     keys.removeAll(postponed);
     int count = keys.size();
+    boolean hasAllChanges = isStreaming() && !needsScan(); // as of the keys that were taken
     try {
+      if (!hasAllChanges) {
+        point.scanIsNeeded();
+      }
       copyAndRemove(keys);
     } finally {
       keys.forEach(changes::add);
@@ -333,12 +361,20 @@ final class Follower implements AutoCloseable {
               + count
               + " were copied. If this repeats, reduce the writes or add shards and CPUs.");
     }
-    copyDefinitions(fence, /* alwaysCompareIndexes= */ !mayPostpone);
+    copyDefinitions(fence, /* alwaysCompareIndexes= */ !mayPostpone || areIndexesDue());
     copiedUpTo = positions;
     roundWasComplete = complete;
     if (complete) {
       lag = started;
     }
+    if (complete && hasAllChanges) {
+      point.roundCompleted(startMillis, postponed);
+    }
+  }
+
+  /** Flotilla's stream has no changes of indexes. */
+  private boolean areIndexesDue() {
+    return source.masters().getFirst().isFlotilla() && indexesCompared.exceeds(INDEX_INTERVAL);
   }
 
   private void copyDefinitions(long fence, boolean alwaysCompareIndexes) throws IOException {
@@ -356,6 +392,7 @@ final class Follower implements AutoCloseable {
       problems.setIndexes(
           new IndexCopier(source, target, options)
               .sync(SyncIndexesRequest.newBuilder().setFence(fence)));
+      indexesCompared = new Stopwatch();
     }
     definitionsVersion = version;
   }

@@ -68,7 +68,7 @@ final class FullScan {
     comparing = compareFirst ? new Stopwatch() : null;
     addTargetSegments(false);
     for (ServerInfo master : source.masters()) {
-      for (int database : mapping.copied(master.databases())) {
+      for (int database : mapping.copied(master.databasesToRead())) {
         segments.add(
             ScanSegment.newBuilder()
                 .setRunId(master.runId())

@@ -290,7 +290,9 @@ final class KeyCopier {
 
   /** A database that was empty at the last refresh can have keys only through the stream. */
   private List<Integer> sourceDatabases(int database) {
-    return Stream.concat(source.databases().stream(), changes.writtenDatabases().stream())
+    return Stream.concat(
+            source.masters().stream().flatMap(master -> master.databasesToRead().stream()),
+            changes.writtenDatabases().stream())
         .filter(from -> options.databases().target(from) == database)
         .distinct()
         .sorted()

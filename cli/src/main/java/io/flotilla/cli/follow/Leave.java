@@ -15,34 +15,25 @@ import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.follow.LeaveReport;
 import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.LiveMigration.State;
+import io.flotilla.proto.migration.MigrationState;
+import io.flotilla.proto.migration.ReplicaAnnouncement;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
 import java.util.function.Function;
 import java.util.function.Supplier;
-import java.util.regex.Pattern;
 
 /**
- * One run of {@code flotilla leave}. The cluster's metadata has all of its progress.
- *
- * <pre>
- *   LEAVING ── the last write has arrived ──▶ PROMOTING ── REPLICAOF NO ONE ──▶ LEFT
- *      └──────────────────────────────────────────┴─── the target is a replica ───┴──▶ RESUMED
- * </pre>
+ * One run of {@code flotilla leave}. The cluster's metadata has all of its progress, in a {@link
+ * MigrationState}.
  *
  * <p>Invariant: at most one side accepts writes. The cluster rejects them until RESUMED. A run
  * promotes the target only on a connection that it named before it stored PROMOTING, and an undo
  * closes such connections after it has read that state, so a delayed promotion has no effect.
  */
 public final class Leave implements AutoCloseable {
-  private static final int FEATURE_LEVEL = 6;
+  private static final int STANDBY_LEVEL = 7;
   private static final String REJECTED = "unexpected_error_replies";
-  private static final String PROMOTER = "flotilla-leave";
-  private static final Pattern PROMOTER_ID =
-      Pattern.compile("(?m)^id=(\\d+) .* name=" + PROMOTER + " ");
-
-  /** Ends a CLIENT PAUSE if this process is killed. */
-  private static final String UNDO_PAUSE_MILLIS = "10000";
 
   private final RedisSource redis;
   private final Standby standby;
@@ -52,9 +43,14 @@ public final class Leave implements AutoCloseable {
   private final LeaveOptions options;
   private final FollowProgress progress;
   private final LeaveReport.Builder report;
+  private final Promotion promotion;
+  private final EarlierLeave earlier;
   private boolean changed;
 
-  /** How many of its masters' commands the target had rejected before the comparison. */
+  /** How many of its masters' commands the target had rejected before this run attached it. */
+  private long rejectedBeforeCopy;
+
+  /** The same before the comparison. */
   private long rejectedBefore;
 
   public Leave(
@@ -71,13 +67,16 @@ public final class Leave implements AutoCloseable {
     this.options = options;
     this.progress = new FollowProgress(context);
     this.report = LeaveReport.newBuilder().setTarget(connector.url().toString());
+    this.promotion = new Promotion(standby, options, report);
+    this.earlier =
+        new EarlierLeave(cluster, standby, promotion, options, report.getTarget(), progress);
   }
 
   /** Leaves the cluster, or returns the findings that prevent it. */
   public LeaveReport run(boolean checkOnly) {
     try {
       LiveMigration latest = latest();
-      if (isFinished(latest, checkOnly)) {
+      if (earlier.isFinished(latest, checkOnly)) {
         return report.setState(LeaveReports.LEFT).setMigrationId(latest.getId()).build();
       }
       check();
@@ -94,10 +93,54 @@ public final class Leave implements AutoCloseable {
     }
   }
 
+  /**
+   * Makes the target a replica that only this cluster can overwrite, and only with its later state.
+   */
+  public LeaveReport keepStandby() {
+    try {
+      if (cluster.status().getFeatureLevel() < STANDBY_LEVEL) {
+        throw refused(
+            "old-level", "A standby needs feature level 7. Run `flotilla upgrade finalize`.");
+      }
+      LiveMigration latest = latest();
+      if (EarlierLeave.stopsWrites(latest)) {
+        throw refused(
+            "cluster-left",
+            "The cluster has stopped its writes for this target, which may have newer data. To come back with it, first run `flotilla follow %s --cut-over --keep-databases --replace-migration %s`."
+                .formatted(report.getTarget(), latest.getId()));
+      }
+      check();
+      if (report.getBlockersCount() > 0) {
+        return report.setState(FollowReports.BLOCKED).build();
+      }
+      changed = true;
+      attach();
+      protectStandby();
+      return report.setState(LeaveReports.STANDBY).build();
+    } catch (IOException | CliException e) {
+      throw failure(e);
+    }
+  }
+
+  private void protectStandby() throws IOException {
+    standby.liftRefusal();
+    if (!standby.announce(ReplicaAnnouncement.STANDBY) || !standby.saveConfiguration()) {
+      HostPort master = Standby.master(standby.info());
+      report.addWarnings(
+          "The target could not rewrite its configuration. Add both `replicaof %s %s` and `%s %s` to it."
+              .formatted(
+                  master.host(),
+                  master.port(),
+                  ReplicaAnnouncement.SETTING,
+                  ReplicaAnnouncement.parse("")
+                      .with(ReplicaAnnouncement.STANDBY, standby.modules())));
+    }
+  }
+
   /** Lets the cluster accept writes, once the target cannot. */
   public LeaveReport undo() {
     try {
-      resume(latest(), /* mayDemote= */ true);
+      earlier.undo(latest());
       return report.setState(LeaveReports.RESUMED).build();
     } catch (IOException | CliException e) {
       throw failure(e);
@@ -106,7 +149,7 @@ public final class Leave implements AutoCloseable {
 
   /** Returns the cluster's record, unless it belongs to another unfinished migration. */
   private LiveMigration latest() throws IOException {
-    if (cluster.status().getFeatureLevel() < FEATURE_LEVEL) {
+    if (cluster.status().getFeatureLevel() < MigrationState.LEAVING.featureLevel()) {
       throw refused("old-level", "Leaving needs feature level 6. Run `flotilla upgrade finalize`.");
     }
     LiveMigration latest = cluster.migration();
@@ -117,7 +160,12 @@ public final class Leave implements AutoCloseable {
               + latest.getSource()
               + ". Finish it, or run `flotilla migration abandon`.");
     }
-    if (stopsWrites(latest) && !latest.getSource().equals(report.getTarget())) {
+    if (MigrationState.isStoppedByCutOver(latest)) {
+      throw refused(
+          "other-target",
+          "A cut-over to another cluster has stopped writes. See `flotilla status`.");
+    }
+    if (EarlierLeave.stopsWrites(latest) && !latest.getSource().equals(report.getTarget())) {
       throw refused(
           "other-target",
           "The cluster has been left for " + latest.getSource() + ". Give that URL.");
@@ -127,49 +175,10 @@ public final class Leave implements AutoCloseable {
 
   private LiveMigration latestWithWrites() throws IOException {
     LiveMigration latest = latest();
-    if (stopsWrites(latest)) {
+    if (EarlierLeave.stopsWrites(latest)) {
       throw refused("already-running", "Another `flotilla leave` has stopped writes.");
     }
     return latest;
-  }
-
-  private static boolean stopsWrites(LiveMigration migration) {
-    return switch (migration.getState()) {
-      case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT -> true;
-      default -> false;
-    };
-  }
-
-  /** Completes an interrupted run if it has promoted the target, and otherwise undoes it. */
-  private boolean isFinished(LiveMigration latest, boolean checkOnly) throws IOException {
-    if (!stopsWrites(latest)) {
-      return false;
-    }
-    if (latest.getState() != State.STATE_LEAVING) {
-      ServerInfo server = standby.info();
-      if (server.isMaster() && latest.getState() == State.STATE_LEFT) {
-        return true;
-      }
-      // A server that has restarted from an older file can have the same master_replid2.
-      if (server.isMaster()
-          && latest.getSourceRunIdsList().contains(server.runId())
-          && server.text("master_replid2").equals(latest.getReplicationId())) {
-        if (!checkOnly) {
-          cluster.putMigration(MigrationClaim.ended(latest, State.STATE_LEFT).build());
-        }
-        return true;
-      }
-      if (server.isMaster() || !standby.belongsTo(server, cluster.fullStatus())) {
-        throw refused(
-            "target-changed",
-            "The target has restarted or changed its role since the cluster stopped writes. If it has all data, use it. Otherwise run this command with --undo --replace.");
-      }
-    }
-    if (!checkOnly) {
-      resume(latest, /* mayDemote= */ false);
-      progress.event("An earlier run has not promoted the target. Flotilla accepts writes again.");
-    }
-    return false;
   }
 
   private void check() throws IOException {
@@ -197,9 +206,7 @@ public final class Leave implements AutoCloseable {
   private TargetCheck newCheck(ClusterStatus status) throws IOException {
     TargetCheck check = new TargetCheck(cluster, standby, options, report);
     check.checkServer();
-    if (!standby.belongsTo(standby.info(), status)) {
-      check.checkEmpty();
-    }
+    check.checkReplaceable(standby.info(), status, latest());
     return check;
   }
 
@@ -217,12 +224,25 @@ public final class Leave implements AutoCloseable {
     ClusterStatus status = cluster.fullStatus();
     if (Standby.link(server, status).isEmpty()) {
       HostPort address = standby.address(server, status);
-      newCheck(status); // Another run or a client may have changed the target since the checks.
-      requireNoBlockers();
-      latestWithWrites();
-      standby.attach(address);
+      ReplicaAnnouncement before = standby.announcement();
+      // Another run or a client may have changed the target since the checks.
+      TargetCheck check = newCheck(status);
+      LiveMigration latest = latestWithWrites();
+      standby.attach(
+          address,
+          status.getClusterId(),
+          paused -> {
+            requireNoBlockers();
+            check.checkReplaceable(paused, status, latest);
+            requireNoBlockers();
+            rejectedBeforeCopy = paused.number(REJECTED);
+          });
       progress.event(
           server.product() + " at " + server.address() + " is now a replica of " + address + ".");
+      if (before != null && before.role().equals(ReplicaAnnouncement.STANDBY)) {
+        standby.awaitLink(cluster, progress);
+        standby.announce(before.role());
+      }
     }
     return standby.awaitLink(cluster, progress);
   }
@@ -244,10 +264,8 @@ public final class Leave implements AutoCloseable {
       TargetCheck check = check(catchUp(node, id));
       requireNoBlockers();
       RedisConnection promoter = standby.connection();
-      promoter.call("CLIENT", "SETNAME", PROMOTER);
-      if (WriteRefusal.isInForce(promoter)) { // from the cut-over that brought the data here
-        promoter.call("CONFIG", "SET", WriteRefusal.MIN_REPLICAS, "0");
-      }
+      promoter.call("CLIENT", "SETNAME", EarlierLeave.PROMOTER);
+      standby.liftRefusal();
       LiveMigration previous = latestWithWrites();
       WritePause pause =
           new WritePause(anyNode, previous, report.getTarget(), standby.info(), progress);
@@ -259,8 +277,10 @@ public final class Leave implements AutoCloseable {
               options.maxPause(),
               () -> {
                 check.checkTypes(catchUp(node, id).getRequirementsList());
+                comparison.compareLibraries().ifPresent(check::couldNotCheck);
                 requireNoBlockers();
                 comparison.finish();
+                requireComparedIfRejected(comparison);
               });
       promote(promoter);
       report
@@ -276,6 +296,20 @@ public final class Leave implements AutoCloseable {
         report.addWarnings(
             "The cluster has not recorded the promotion. Repeat this command when it is available.");
       }
+      promotion.complete();
+    }
+  }
+
+  /** An earlier rejection is harmless only if every key has been found equal. */
+  private void requireComparedIfRejected(ReplicaComparison comparison) {
+    if (rejectedBefore > rejectedBeforeCopy && comparison.uncomparedKeys() > 0) {
+      throw new CliException(
+          ExitCode.DIVERGED,
+          "write-rejected",
+          "The target has rejected a replicated write, and "
+              + comparison.uncomparedKeys()
+              + " keys could not be compared."
+              + ReplicaComparison.COPY_AGAIN);
     }
   }
 
@@ -309,7 +343,7 @@ public final class Leave implements AutoCloseable {
     } catch (IOException | CliException e) {
       redis.disconnect();
       try {
-        if (isFinished(latest(), false)) {
+        if (earlier.isFinished(latest(), false)) {
           return;
         }
       } catch (IOException | CliException unknown) {
@@ -317,55 +351,6 @@ public final class Leave implements AutoCloseable {
         throw WritePause.undecided(e);
       }
       throw e;
-    }
-  }
-
-  private void resume(LiveMigration latest, boolean mayDemote) throws IOException {
-    if (latest.getState() == State.STATE_PROMOTING || latest.getState() == State.STATE_LEFT) {
-      RedisConnection connection = standby.connection();
-      String clients = connection.call("CLIENT", "LIST", "TYPE", "normal").text();
-      for (String id : PROMOTER_ID.matcher(clients).results().map(each -> each.group(1)).toList()) {
-        connection.call("CLIENT", "KILL", "ID", id);
-      }
-      ClusterStatus status = cluster.fullStatus();
-      if (!standby.belongsTo(standby.info(), status)) {
-        if (!mayDemote) {
-          throw refused("already-running", "Another `flotilla leave` has promoted the target.");
-        }
-        demote(latest, standby.address(standby.info(), status));
-      }
-    }
-    if (stopsWrites(latest)) {
-      changed = true;
-      cluster.putMigration(MigrationClaim.ended(latest, State.STATE_RESUMED).build());
-    } else if (latest.getState() == State.STATE_RESUMED) {
-      cluster.putMigration(latest); // An earlier run may not have waited for every shard.
-    }
-  }
-
-  /** The pause keeps a client from writing between the check and REPLICAOF. */
-  private void demote(LiveMigration latest, HostPort address) throws IOException {
-    standby.connection().call("CLIENT", "PAUSE", UNDO_PAUSE_MILLIS, "WRITE");
-    try {
-      ServerInfo server = standby.info();
-      boolean unchanged =
-          server.isMaster()
-              && server.text("master_replid2").equals(latest.getReplicationId())
-              && server.replicationOffset() < server.number("second_repl_offset");
-      if (!unchanged && !options.replace()) {
-        throw refused(
-            "target-changed",
-            "The target may have received writes since its promotion, or keys have expired there. To discard the changes, add --replace. To keep them, run `flotilla follow "
-                + report.getTarget()
-                + " --cut-over --keep-databases --replace-migration "
-                + latest.getId()
-                + "`.");
-      }
-      standby.attach(address);
-      changed = true;
-      progress.event("The target is a replica of " + address + " again.");
-    } finally {
-      standby.connection().call("CLIENT", "UNPAUSE");
     }
   }
 
@@ -382,14 +367,17 @@ public final class Leave implements AutoCloseable {
             ? known
             : new CliException(
                 ExitCode.UNREACHABLE, "unreachable", "Failed: " + cause.getMessage() + ".", cause);
-    if (!changed || failure.reason().equals(WritePause.UNDECIDED)) {
+    if (!(changed || earlier.hasChanged()) || failure.reason().equals(WritePause.UNDECIDED)) {
       return failure;
     }
     return new CliException(
         failure.exitCode() == ExitCode.DIVERGED ? ExitCode.DIVERGED : ExitCode.PARTIALLY_APPLIED,
         failure.reason(),
         failure.userMessage()
-            + "\nThis run has not promoted the target. The command can be repeated.",
+            + (promotion.hasBegun()
+                ? "\nThe target has been promoted, and Flotilla rejects writes."
+                : "\nThis run has not completed a promotion.")
+            + " The command can be repeated.",
         failure);
   }
 

@@ -15,7 +15,15 @@ public record LeaveOptions(
     Confirmation confirmation) {
   /** The findings of a {@link TargetCheck} that the operator may override. */
   public static final List<String> ACCEPTABLE =
-      List.of("hash-field-ttl", "redis-8.8-streams", "ReJSON", "bf", "maxmemory", "min-replicas");
+      List.of(
+          "hash-field-ttl",
+          "redis-8.8-streams",
+          "ReJSON",
+          "bf",
+          "maxmemory",
+          "min-replicas",
+          "unchecked",
+          "writable-cluster");
 
   /** How the target connects to the cluster. An empty or false value keeps its setting. */
   public record Link(@Nullable HostPort address, String user, String password, boolean tls) {

@@ -50,8 +50,10 @@ public final class Migration implements AutoCloseable {
       FollowCheckpoint from =
           new Preflight(source, target, options, progress).run(checkpoint, /* checkOnly= */ true);
       if (from.getPositionsCount() == 0 || from.getScanOnly()) {
+        MigrationClaim unclaimed =
+            new MigrationClaim(source, target, options, checkpoint, progress);
         try (Follower follower =
-            new Follower(source, target, options, checkpoint, from, progress)) {
+            new Follower(source, target, options, checkpoint, from, unclaimed, progress)) {
           follower.connect();
           from = from.toBuilder().setScanOnly(!follower.isStreaming()).build();
         }
@@ -92,7 +94,8 @@ public final class Migration implements AutoCloseable {
               + (source.isCluster() ? ", " + source.masters().size() + " masters" : "")
               + "). Checkpoint: "
               + checkpointPath);
-      try (Follower follower = new Follower(source, target, options, checkpoint, from, progress)) {
+      try (Follower follower =
+          new Follower(source, target, options, checkpoint, from, claim, progress)) {
         follower.connect();
         claim.begin(from);
         checkpoint.update(previous -> from.toBuilder().setScanOnly(!follower.isStreaming()));
@@ -157,15 +160,18 @@ public final class Migration implements AutoCloseable {
   private void cutOver(Follower follower, CheckpointFile checkpoint, MigrationClaim claim)
       throws IOException {
     WriteRefusal refusal = new WriteRefusal(source.connector(), checkpoint, progress);
-    // The hook stays registered: it has no effect once the cut-over has completed or failed.
-    Runtime.getRuntime().addShutdownHook(new Thread(refusal::abort, "abort-cut-over"));
     CutOver cutOver = new CutOver(source, target, follower, options, refusal, progress);
     cutOver.prepare();
     gate.require(checkpoint.get());
     gate.show(checkpoint.get());
     cutOver.awaitConfirmation();
     report.setCompatibility(gate.require(checkpoint.get())); // The wait can reveal more.
-    cutOver.complete(checkpoint.get(), report, claim);
+    ShutdownHook hook = ShutdownHook.add("abort-cut-over", refusal::abort);
+    try {
+      cutOver.complete(checkpoint.get(), report, claim);
+    } finally {
+      hook.remove();
+    }
     report.setState(FollowReports.CUT_OVER);
   }
 

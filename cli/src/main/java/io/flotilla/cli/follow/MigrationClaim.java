@@ -7,25 +7,21 @@ import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.LiveMigration.State;
+import io.flotilla.proto.migration.MigrationState;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.util.List;
-import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Records this run in the cluster's metadata, which makes it the only writer of the copied
- * databases. Below feature level 4, nothing is recorded.
- *
- * <pre>
- *   STARTING ── still empty ──▶ COPYING ──▶ CUT_OVER
- *       └──────────────────────────┴──────▶ ABANDONED
- * </pre>
+ * databases. Below feature level 4, nothing is recorded. {@link MigrationState} has the states.
  *
  * <p>The change to CUT_OVER decides the cut-over. Invariant: the checkpoint has {@code cut_over}
  * while that change may take effect, so that {@link WriteRefusal} never makes both sides writable.
  */
-final class MigrationClaim {
+final class MigrationClaim implements CopyPoint.Recorder {
   private final RedisSource source;
   private final FollowTarget target;
   private final FollowOptions options;
@@ -35,6 +31,9 @@ final class MigrationClaim {
 
   /** The last revision that this run has stored. */
   private @Nullable LiveMigration stored;
+
+  /** Whether a later revision of this run may have been stored. */
+  private boolean isUncertain;
 
   MigrationClaim(
       RedisSource source,
@@ -66,7 +65,7 @@ final class MigrationClaim {
       }
       return; // The source must accept writes again even if Flotilla is down.
     }
-    boolean complete = latest.getState() == State.STATE_CUT_OVER;
+    boolean complete = hasReplacedSource(latest);
     if (latest.getId().equals(saved.getMigrationId())) {
       if (latest.getState() == State.STATE_COPYING) {
         store(next(latest).setRun(run)); // A delayed change to CUT_OVER now fails.
@@ -75,6 +74,11 @@ final class MigrationClaim {
     } else if (complete && latest.getSource().equals(saved.getSource())) {
       checkpoint.update(state -> state.setCutOver(true));
     }
+  }
+
+  private static boolean hasReplacedSource(LiveMigration migration) {
+    return migration.getState() == State.STATE_CUT_OVER
+        || migration.getState() == State.STATE_TAKEN_OVER;
   }
 
   /** Starts or takes over the migration that {@link Preflight} has chosen. */
@@ -121,6 +125,9 @@ final class MigrationClaim {
           .setDatabaseOptions(from.getDatabases())
           .setStartedMillis(System.currentTimeMillis())
           .clearEndedMillis()
+          .clearCopiedUntilMillis()
+          .clearScanning()
+          .clearUncopied()
           .clearReplicationId();
       boolean resumesAfterUpgrade = !recorded.exists() && from.getPositionsCount() > 0;
       if (recorded.addsDatabases()) {
@@ -167,9 +174,42 @@ final class MigrationClaim {
 
   /** Stores the undo commands, for an operator who loses the checkpoint during the pause. */
   void prepareCutOver(List<String> undoCommands) throws IOException {
-    if (stored != null) {
-      store(next(stored).clearUndoCommands().addAllUndoCommands(undoCommands));
+    update(record -> record.clearUndoCommands().addAllUndoCommands(undoCommands));
+  }
+
+  @Override
+  public void recordScan() throws IOException {
+    if (stored != null && (isUncertain || !stored.getScanning())) {
+      update(record -> record.setScanning(true));
     }
+  }
+
+  @Override
+  public void recordPoint(long millis, long problems) throws IOException {
+    update(record -> record.setScanning(false).setCopiedUntilMillis(millis).setUncopied(problems));
+  }
+
+  /** Changes this run's record, also after a change with an unknown outcome. */
+  private void update(UnaryOperator<LiveMigration.Builder> change) throws IOException {
+    while (stored != null) {
+      try {
+        isUncertain = true;
+        store(change.apply(next(stored)));
+        isUncertain = false;
+        return;
+      } catch (CliException e) {
+        LiveMigration latest = isConflict(e) ? target.migration() : null;
+        if (latest == null || latest.getRun() != run || latest.getState() != State.STATE_COPYING) {
+          throw e;
+        }
+        stored = latest;
+      }
+    }
+  }
+
+  /** Whether another change of the record has won. */
+  static boolean isConflict(CliException failure) {
+    return failure.reason().equals("migration-changed");
   }
 
   /** Lets clients write. Call it after {@link WriteRefusal#commit}, which a rejection reverts. */
@@ -179,26 +219,22 @@ final class MigrationClaim {
       return;
     }
     List<String> undoCommands = copying.getUndoCommandsList();
-    AtomicBoolean waiting = new AtomicBoolean(true);
-    Runnable printRemedy =
-        () -> {
-          if (waiting.get()) {
-            Exception signal = new InterruptedException("the command was stopped");
-            progress.event(undecided(undoCommands, signal).userMessage());
-          }
-        };
-    Runtime.getRuntime().addShutdownHook(new Thread(printRemedy, "undecided-cut-over"));
+    Exception signal = new InterruptedException("the command was stopped");
+    ShutdownHook hook =
+        ShutdownHook.add(
+            "undecided-cut-over",
+            () -> progress.event(undecided(undoCommands, signal).userMessage()));
     try {
       store(ended(copying, State.STATE_CUT_OVER));
     } catch (IOException | CliException e) {
-      if (e instanceof CliException rejected && rejected.reason().equals("migration-changed")) {
+      if (e instanceof CliException rejected && isConflict(rejected)) {
         boolean complete = wasCompletedByAnother(copying);
         checkpoint.update(state -> state.setCutOver(complete));
         throw rejected;
       }
       throw undecided(undoCommands, e);
     } finally {
-      waiting.set(false);
+      hook.remove();
     }
   }
 
@@ -206,7 +242,7 @@ final class MigrationClaim {
   private boolean wasCompletedByAnother(LiveMigration own) {
     try {
       LiveMigration latest = target.migration();
-      return latest.getState() == State.STATE_CUT_OVER
+      return hasReplacedSource(latest)
           && (latest.getId().equals(own.getId()) || latest.getSource().equals(own.getSource()));
     } catch (IOException | CliException e) {
       throw undecided(own.getUndoCommandsList(), e);

@@ -10,6 +10,7 @@ import io.flotilla.cli.redis.ValueReader;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.follow.TargetDescription;
+import io.flotilla.proto.migration.MigrationState;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
@@ -59,7 +60,7 @@ final class Preflight {
               + saved.getSource()
               + " is complete, and following again would overwrite what clients have written to Flotilla since. To start a new migration, "
               + (recorded.exists()
-                  ? "pass --replace-migration " + recorded.latest().getId()
+                  ? "pass --replace-migration " + MigrationState.consentId(recorded.latest())
                   : "delete " + checkpoint.path())
               + "."
               + WriteRefusal.undoCommands(saved.getRefusingList(), url).stream()
@@ -120,6 +121,11 @@ final class Preflight {
   }
 
   private void checkSource() throws IOException {
+    if (source.masters().getFirst().text("flotilla_migration").equals("copying")) {
+      throw refused(
+          "source-is-replica",
+          "The source is itself copying another server, so its data is older or incomplete. Cut over or take over there first.");
+    }
     options.databases().requireComplete(source);
     if (options.cutOver()) {
       CutOver.requirePossible(source, target, options);

@@ -8,6 +8,7 @@ import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.proto.follow.FollowCheckpoint;
 import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.LiveMigration.State;
+import io.flotilla.proto.migration.MigrationState;
 import java.io.IOException;
 import java.util.List;
 
@@ -19,13 +20,15 @@ import java.util.List;
  * the new migration replaces.
  */
 record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions options) {
+  private static final String CLUSTER_PREFIX = "cluster:";
+
   boolean exists() {
     return !latest.getId().isEmpty();
   }
 
   /** Whether the operator has consented to start over. */
   boolean isReplaced() {
-    return exists() && latest.getId().equals(options.replaceMigration());
+    return exists() && MigrationState.consentId(latest).equals(options.replaceMigration());
   }
 
   /** Whether the checkpoint belongs to this migration, which has not ended. */
@@ -56,8 +59,25 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
     return isCopying() && !runIds.contains("") && runIds.equals(latest.getSourceRunIdsList());
   }
 
+  /** Identifies the source's data: by its processes, or by the ID of a Flotilla cluster. */
   static List<String> runIds(RedisSource source) {
-    return source.masters().stream().map(ServerInfo::runId).sorted().toList();
+    ServerInfo first = source.masters().getFirst();
+    return first.isFlotilla()
+        ? List.of(CLUSTER_PREFIX + first.text("master_replid"))
+        : source.masters().stream().map(ServerInfo::runId).sorted().toList();
+  }
+
+  /** Throws if another server has taken the address of a Flotilla source. */
+  void requireSameCluster() {
+    if (isCopying()
+        && latest.getSourceRunIdsList().stream().anyMatch(id -> id.startsWith(CLUSTER_PREFIX))
+        && !copiesSameMasters()) {
+      throw refused(
+          "source-replaced",
+          "Another cluster has taken the source's address, so this one may have the only copy. Its keys were kept. To use them, run `flotilla migration take-over`. To erase them, pass --replace-migration "
+              + latest.getId()
+              + ".");
+    }
   }
 
   /** Whether a new migration may erase the cluster's data. */
@@ -90,7 +110,10 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
   /** Throws unless a new migration may start in a cluster with this data. */
   void requireConsent(long keys, int definitions) {
     boolean sameUrl = latest.getSource().equals(source.connector().url().toString());
-    boolean repeated = sameUrl && latest.getState() == State.STATE_CUT_OVER;
+    boolean repeated =
+        sameUrl
+            && (latest.getState() == State.STATE_CUT_OVER
+                || latest.getState() == State.STATE_TAKEN_OVER);
     if (allowsOverwriting() || (keys + definitions == 0 && !isCopying() && !repeated)) {
       return;
     }
@@ -98,7 +121,7 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
         "(keys: " + keys + ", function libraries and search indexes: " + definitions + ")";
     String consent =
         " To overwrite the cluster's data and delete whatever the source does not have, pass "
-            + (exists() ? "--replace-migration " + latest.getId() : "--replace")
+            + (exists() ? "--replace-migration " + MigrationState.consentId(latest) : "--replace")
             + ".";
     throw switch (latest.getState()) {
       case STATE_COPYING ->
@@ -125,15 +148,26 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
                   + data
                   + "."
                   + consent);
+      case STATE_TAKEN_OVER ->
+          refused(
+              "already-cut-over",
+              "The cluster has taken over from "
+                  + latest.getSource()
+                  + ", so it may have newer data "
+                  + data
+                  + "."
+                  + consent);
       case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT, STATE_RESUMED ->
           refused(
               "target-not-empty",
               "The cluster is not empty "
                   + data
                   + (latest.getState() == State.STATE_LEFT
-                      ? ". It was left for " + latest.getSource() + ", and has had no writes since."
+                      ? ". It was left for "
+                          + MigrationText.peer(latest.getSource())
+                          + ", and has had no writes since."
                       : ", and `flotilla leave` has not moved its data to "
-                          + latest.getSource()
+                          + MigrationText.peer(latest.getSource())
                           + ".")
                   + consent);
       case STATE_STARTING, STATE_ABANDONED ->

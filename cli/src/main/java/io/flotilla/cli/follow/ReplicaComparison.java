@@ -3,6 +3,7 @@ package io.flotilla.cli.follow;
 import com.google.protobuf.ByteString;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.redis.RedisReply;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.cli.redis.ValueReader;
@@ -12,6 +13,8 @@ import io.flotilla.proto.follow.KeyName;
 import io.flotilla.proto.follow.KeyPage;
 import io.flotilla.proto.follow.ScanKeysRequest;
 import io.flotilla.proto.follow.SourceValue;
+import io.flotilla.proto.follow.SyncLibrariesRequest;
+import io.flotilla.proto.follow.SyncLibrariesResponse;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -19,6 +22,7 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.stream.Collectors;
 
 /**
@@ -29,6 +33,9 @@ import java.util.stream.Collectors;
  * and gives priority to the keys whose value at the replica never changed.
  */
 final class ReplicaComparison {
+  static final String COPY_AGAIN =
+      "\nTo copy all data again, run REPLICAOF NO ONE at the target, and repeat this command with --replace.";
+
   /** A fraction of a second of work for either side. */
   private static final long BATCH_BYTES = 4 << 20;
 
@@ -154,6 +161,32 @@ final class ReplicaComparison {
     }
   }
 
+  /** The same for the function libraries. Returns what could not be compared, if anything. */
+  Optional<String> compareLibraries() throws IOException {
+    RedisReply dump =
+        redis.connection(redis.connector().url().address()).tryCall("FUNCTION", "DUMP");
+    if (dump.type() != RedisReply.Type.SCALAR) {
+      return Optional.of("the function libraries, because FUNCTION DUMP failed");
+    }
+    SyncLibrariesResponse response =
+        cluster.syncLibraries(
+            SyncLibrariesRequest.newBuilder()
+                .setCheckOnly(true)
+                .setCompareOnly(true)
+                .addPayloads(dump.bytes()));
+    if (!response.hasEqual()) {
+      return Optional.of("the function libraries, because the node did not compare them");
+    }
+    if (!response.getEqual()) {
+      throw new CliException(
+          ExitCode.DIVERGED,
+          "libraries-differ",
+          "The function libraries differ between the cluster and the target. If the target's log names one that it cannot load, replace or delete that in the cluster."
+              + COPY_AGAIN);
+    }
+    return Optional.empty();
+  }
+
   private Map<KeyName, Version> differences(Collection<KeyName> keys) throws IOException {
     Map<KeyName, Version> different = new HashMap<>();
     for (var each : keys.stream().collect(Collectors.groupingBy(KeyName::getDatabase)).entrySet()) {
@@ -215,6 +248,6 @@ final class ReplicaComparison {
                     .limit(MAX_NAMED_KEYS)
                     .map(key -> Problems.describe(key, "different"))
                     .toList())
-            + "\nTo copy all keys again, run REPLICAOF NO ONE at the target, and repeat this command with --replace.");
+            + COPY_AGAIN);
   }
 }

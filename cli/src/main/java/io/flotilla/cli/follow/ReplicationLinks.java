@@ -94,6 +94,21 @@ final class ReplicationLinks implements AutoCloseable {
           .setAddress(master.address());
     }
     saved.clear();
+    ServerInfo first = source.masters().getFirst();
+    if (first.isFollowableFlotilla()) {
+      ReplicationLink link = requireNonNull(links.get(first.runId()));
+      source.readStreamOffset(link.position().getReplicationId());
+    }
+  }
+
+  /** Reports the positions that a restart of this process would continue from. */
+  void copied(List<StreamPosition> positions) {
+    for (StreamPosition position : positions) {
+      ReplicationLink link = links.get(position.getRunId());
+      if (link != null) {
+        link.copied(position);
+      }
+    }
   }
 
   /** Waits until the links have read what the masters had written at the last refresh. */

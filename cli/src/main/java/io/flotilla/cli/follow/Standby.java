@@ -4,20 +4,29 @@ import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
 import io.flotilla.cli.redis.RedisConnection;
+import io.flotilla.cli.redis.RedisReply;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.cli.redis.WriteProbe;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.RedisReplicaState;
+import io.flotilla.proto.metadata.LiveMigration;
+import io.flotilla.proto.migration.ReplicaAnnouncement;
+import io.flotilla.proto.migration.ReplicationIds;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 
 /** The Redis server for which the cluster is left, as a replica of one of its nodes. */
 final class Standby {
@@ -26,6 +35,9 @@ final class Standby {
 
   /** A server that cannot load the file, or cannot keep up, would start again forever. */
   private static final int MAX_SYNCHRONIZATIONS = 3;
+
+  /** Ends a CLIENT PAUSE if this process is killed. */
+  private static final String PAUSE_MILLIS = "10000";
 
   /** A replication stream, and the node that sends it. */
   record Link(NodeStatus node, RedisReplica replica) {}
@@ -46,7 +58,11 @@ final class Standby {
       throw new CliException(
           ExitCode.REFUSED,
           "unsupported-target",
-          server.address() + " is not a data server of Redis 7 or later, or of Valkey.");
+          server.address()
+              + " is not a data server of Redis 7 or later, or of Valkey."
+              + (server.isFlotilla()
+                  ? " To move to a Flotilla cluster, run `flotilla follow` there."
+                  : ""));
     }
     return server;
   }
@@ -79,7 +95,84 @@ final class Standby {
                     link.replica().getReplicationId().equals(server.text("master_replid"))));
   }
 
-  private static HostPort master(ServerInfo replica) {
+  /**
+   * Whether the server's history proves that it has only an earlier state of the cluster's data: it
+   * has applied one of the cluster's streams, and has accepted no write of its own since.
+   *
+   * @param latest has the ID of a stream from before IDs named their cluster
+   */
+  static boolean hasEarlierState(ServerInfo server, ClusterStatus status, LiveMigration latest) {
+    Predicate<String> isStream =
+        id ->
+            ReplicationIds.isOf(status.getClusterId(), id)
+                || (!id.isEmpty() && id.equals(latest.getReplicationId()))
+                || links(status).anyMatch(link -> link.replica().getReplicationId().equals(id));
+    return (!server.isMaster() && isStream.test(server.text("master_replid")))
+        || (isStream.test(server.text("master_replid2"))
+            && server.number("repl_backlog_active") == 1 // Otherwise writes leave the offset alone.
+            && server.replicationOffset() < server.number("second_repl_offset"));
+  }
+
+  static boolean isEmpty(ServerInfo server) {
+    return server.totalKeys() + server.number("number_of_libraries") == 0;
+  }
+
+  WriteProbe probeWrite() throws IOException {
+    return redis.probeWrite(redis.connector().url().address());
+  }
+
+  List<String> modules() throws IOException {
+    List<String> names = new ArrayList<>();
+    for (RedisReply module : connection().tryCall("MODULE", "LIST").elements()) {
+      names.add(module.at(1).text());
+    }
+    return names;
+  }
+
+  /** Whether a Sentinel is connected to the server; empty if this user cannot find out. */
+  Optional<Boolean> isMonitored() throws IOException {
+    RedisReply clients = connection().tryCall("CLIENT", "LIST", "TYPE", "pubsub");
+    RedisReply subscribers = connection().tryCall("PUBSUB", "NUMSUB", "__sentinel__:hello");
+    if (clients.isError() && subscribers.isError()) {
+      return Optional.empty();
+    }
+    return Optional.of(
+        clients.text().contains(" name=sentinel-")
+            || (!subscribers.isError() && subscribers.at(1).number() > 0));
+  }
+
+  /** What the server tells a cluster about itself; null if it does not report that. */
+  @Nullable ReplicaAnnouncement announcement() throws IOException {
+    String value = connection().setting(ReplicaAnnouncement.SETTING);
+    return value == null ? null : ReplicaAnnouncement.parse(value);
+  }
+
+  /** Sets its role for later handshakes, or removes all labels if that is empty. */
+  boolean announce(String role) throws IOException {
+    ReplicaAnnouncement current = announcement();
+    if (current == null) {
+      return false;
+    }
+    ReplicaAnnouncement next = current.with(role, role.isEmpty() ? List.of() : modules());
+    return next.equals(current)
+        || !connection()
+            .tryCall("CONFIG", "SET", ReplicaAnnouncement.SETTING, next.toString())
+            .isError();
+  }
+
+  /** Ends the refusal of writes from the cut-over that brought the data to the cluster. */
+  void liftRefusal() throws IOException {
+    if (WriteRefusal.isInForce(connection())) {
+      connection().call("CONFIG", "SET", WriteRefusal.MIN_REPLICAS, "0");
+    }
+  }
+
+  /** Makes the server's settings survive a restart. Returns false if it cannot. */
+  boolean saveConfiguration() throws IOException {
+    return !connection().tryCall("CONFIG", "REWRITE").isError();
+  }
+
+  static HostPort master(ServerInfo replica) {
     return new HostPort(replica.text("master_host"), (int) replica.number("master_port"));
   }
 
@@ -119,8 +212,24 @@ final class Standby {
     return address.host().matches("localhost|::1|127(\\.\\d+){3}");
   }
 
-  /** Makes the server a read-only replica at once. Its data is erased when the file arrives. */
-  void attach(HostPort address) throws IOException {
+  /**
+   * Makes the server a read-only replica at once, and lets this cluster erase its data.
+   *
+   * @param requireConsent throws unless that data may be erased; no client can write meanwhile
+   */
+  void attach(HostPort address, String clusterId, Consumer<ServerInfo> requireConsent)
+      throws IOException {
+    connection().call("CLIENT", "PAUSE", PAUSE_MILLIS, "WRITE");
+    try {
+      requireConsent.accept(info());
+      announce(ReplicationIds.tag(clusterId));
+      replicate(address);
+    } finally {
+      connection().call("CLIENT", "UNPAUSE");
+    }
+  }
+
+  private void replicate(HostPort address) throws IOException {
     if (!options.password().isEmpty()) {
       configure("masteruser", options.user());
       configure("masterauth", options.password());

@@ -2,24 +2,33 @@ package io.flotilla.cli.follow;
 
 import io.flotilla.cli.output.CellFormat;
 import io.flotilla.cli.redis.RedisConnection;
-import io.flotilla.cli.redis.RedisReply;
 import io.flotilla.cli.redis.ServerInfo;
 import io.flotilla.proto.admin.BackupReport;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.follow.DescribeTargetRequest;
 import io.flotilla.proto.follow.LeaveReport;
+import io.flotilla.proto.metadata.LiveMigration;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeSet;
 
 /** Finds what keeps a Redis server from taking the cluster's place. Changes neither side. */
 final class TargetCheck {
+  static final String SENTINEL =
+      "A Sentinel monitors the target, and would make it a replica of an outdated server. Run SENTINEL REMOVE at every Sentinel first.";
+
   private final FollowTarget cluster;
+  private final Standby standby;
   private final RedisConnection redis;
   private final ServerInfo server;
   private final LeaveOptions options;
   private final LeaveReport.Builder report;
-  private final List<String> modules = new ArrayList<>();
+  private final Set<String> unknownSettings = new TreeSet<>();
+  private final List<String> modules;
 
   /** Creates a check whose findings replace those in the report. */
   TargetCheck(
@@ -30,9 +39,8 @@ final class TargetCheck {
     this.redis = standby.connection();
     this.options = options;
     this.report = report.clearBlockers().clearWarnings();
-    for (RedisReply module : redis.tryCall("MODULE", "LIST").elements()) {
-      modules.add(module.at(1).text());
-    }
+    this.standby = standby;
+    this.modules = standby.modules();
   }
 
   /** Returns what a server needs to load a backup, in the terms of a replica's requirements. */
@@ -51,13 +59,22 @@ final class TargetCheck {
     if (server.number("cluster_enabled") == 1) {
       block("cluster-mode", "The target is in cluster mode. Use a standalone server.");
     }
+    Optional<Boolean> isMonitored = standby.isMonitored();
+    if (isMonitored.isEmpty()) {
+      couldNotCheck("whether a Sentinel monitors the target");
+    } else if (isMonitored.get()) {
+      block("sentinel", SENTINEL);
+    }
     if (setting("replica-read-only").equals("no")) {
       block(
           "writable-replica",
           "Both sides would accept writes. Set replica-read-only yes at the target.");
     }
     String replicas = setting(WriteRefusal.MIN_REPLICAS);
-    if (!WriteRefusal.isRefusal(replicas) && number(replicas) > server.number("connected_slaves")) {
+    if (WriteRefusal.isRefusal(replicas)) {
+      report.addWarnings(
+          "A cut-over has set min-replicas-to-write at the target, so it would refuse writes after REPLICAOF NO ONE. This command resets that, unless it only checks.");
+    } else if (number(replicas) > server.number("connected_slaves")) {
       block(
           "min-replicas",
           "The target would refuse writes, because min-replicas-to-write is " + replicas + ".");
@@ -78,9 +95,13 @@ final class TargetCheck {
               + WritePause.DATABASES
               + ".");
     }
+    if (setting("appendonly").equals("no") && setting("save").isEmpty()) {
+      report.addWarnings(
+          "The target persists nothing, so a restart would erase it. Set appendonly yes, or save.");
+    }
     for (String name : List.of("maxmemory-policy", "notify-keyspace-events")) {
       String own = cluster.setting(name);
-      if (!own.equals(setting(name))) {
+      if (!own.equals(setting(name)) && !unknownSettings.contains(name)) {
         report.addWarnings(
             name
                 + " is \""
@@ -89,6 +110,9 @@ final class TargetCheck {
                 + setting(name)
                 + "\" at the target.");
       }
+    }
+    if (!unknownSettings.isEmpty()) {
+      couldNotCheck(String.join(", ", unknownSettings) + ", because CONFIG GET failed");
     }
     int indexes = cluster.describe(DescribeTargetRequest.newBuilder()).getSearchIndexes();
     if (indexes > 0) {
@@ -100,24 +124,22 @@ final class TargetCheck {
     report.addWarnings("Users, settings and cached scripts are not replicated.");
   }
 
-  /** A replica that has its own keys or functions would lose them. */
-  void checkEmpty() throws IOException {
-    long keys = server.databases().stream().mapToLong(server::keys).sum();
+  /**
+   * Blocks unless attaching the server, as it is now, loses nothing or has the operator's consent.
+   */
+  void checkReplaceable(ServerInfo now, ClusterStatus status, LiveMigration latest) {
+    boolean isOurs = standby.belongsTo(now, status);
+    boolean isBeingReplaced = isOurs && now.number("master_sync_in_progress") == 1;
+    boolean isKnown = now.isMaster() || isOurs;
     if (!options.replace()
-        && (keys > 0 || server.number("number_of_libraries") > 0 || !server.isMaster())) {
+        && !isBeingReplaced
+        && !(isKnown && (Standby.isEmpty(now) || Standby.hasEarlierState(now, status, latest)))) {
       block(
           "target-not-empty",
-          (server.isMaster()
-                  ? "The target has data (keys: "
-                      + keys
-                      + ", function libraries: "
-                      + server.number("number_of_libraries")
-                      + ")."
-                  : "The target is a replica of "
-                      + server.text("master_host")
-                      + ":"
-                      + server.text("master_port")
-                      + ".")
+          (isKnown
+                  ? "The target has data that the cluster may lack (keys: %s, function libraries: %s)."
+                      .formatted(now.totalKeys(), now.number("number_of_libraries"))
+                  : "The target is a replica of " + Standby.master(now) + ".")
               + " To erase it, pass --replace.");
     }
   }
@@ -156,6 +178,15 @@ final class TargetCheck {
     }
   }
 
+  /** Reports a check whose result is unknown. Needs no request. */
+  void couldNotCheck(String what) {
+    String finding = "Could not check " + what + ".";
+    if (options.accepted().contains("unchecked")) {
+      report.addWarnings(finding);
+    }
+    block("unchecked", finding);
+  }
+
   private void block(String name, String finding) {
     if (!options.accepted().contains(name)) {
       report.addBlockersBuilder().setName(name).setFinding(finding);
@@ -163,7 +194,11 @@ final class TargetCheck {
   }
 
   private String setting(String name) throws IOException {
-    return Objects.requireNonNullElse(redis.setting(name), "");
+    String value = redis.setting(name);
+    if (value == null) {
+      unknownSettings.add(name);
+    }
+    return Objects.requireNonNullElse(value, "");
   }
 
   private static long number(String setting) {

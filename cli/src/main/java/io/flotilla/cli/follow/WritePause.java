@@ -68,8 +68,17 @@ final class WritePause {
           cluster.putMigration(promoting);
           return promoting;
         });
-    Runtime.getRuntime().addShutdownHook(new Thread(this::onSignal, "resume-writes"));
-    Thread.ofPlatform().name("write-pause").daemon().start(task);
+    ShutdownHook hook = ShutdownHook.add("resume-writes", this::onSignal);
+    try {
+      Thread.ofPlatform().name("write-pause").daemon().start(task);
+      await(task, limit);
+    } finally {
+      hook.remove();
+    }
+    return promoting;
+  }
+
+  private void await(FutureTask<LiveMigration> task, Duration limit) throws IOException {
     try {
       task.get(limit.toMillis(), TimeUnit.MILLISECONDS);
     } catch (ExecutionException e) {
@@ -89,7 +98,6 @@ final class WritePause {
     if (!decide()) {
       throw new IOException("the command was stopped");
     }
-    return promoting;
   }
 
   private synchronized boolean decide() {
@@ -130,7 +138,7 @@ final class WritePause {
           progress.event("Flotilla accepts writes again.");
           return;
         } catch (CliException e) {
-          if (!e.reason().equals("migration-changed")) {
+          if (!MigrationClaim.isConflict(e)) {
             throw e;
           }
         }

@@ -31,7 +31,7 @@ final class WriteRefusal {
   static final String MIN_REPLICAS = "min-replicas-to-write";
 
   static final String UNSTOPPABLE =
-      "The source is a Flotilla cluster, whose writes the cut-over cannot stop. Stop all writers yourself and pass --writes-stopped.";
+      "A cut-over can stop the writes of a Flotilla cluster only at a plain port, from feature level 7. Otherwise stop all writers yourself and pass --writes-stopped.";
 
   /** Redis ignores the other setting while this one is 0. */
   private static final String MAX_LAG = "min-replicas-max-lag";
@@ -58,6 +58,16 @@ final class WriteRefusal {
     this.progress = progress;
   }
 
+  /** Up to 0.4.0, Flotilla accepts the setting and ignores it. */
+  static boolean isUnstoppable(ServerInfo master) {
+    return master.isFlotilla() && !master.isFollowableFlotilla();
+  }
+
+  /** The number of replicas that this cut-over requires. */
+  String value() {
+    return IMPOSSIBLE_REPLICAS + id;
+  }
+
   static boolean isInForce(RedisConnection master) throws IOException {
     return isRefusal(master.setting(MIN_REPLICAS));
   }
@@ -77,7 +87,7 @@ final class WriteRefusal {
             "already-cut-over",
             "A cut-over has made the source at "
                 + master.address()
-                + " refuse writes, so Flotilla may have newer data. If it does not, reset min-replicas-to-write at the source.");
+                + " refuse writes, so this or another cluster may have newer data. Reset min-replicas-to-write at the source only if no client has switched to either.");
       }
     }
   }
@@ -86,7 +96,7 @@ final class WriteRefusal {
   static List<OriginalSettings> readSettings(RedisSource source) throws IOException {
     List<OriginalSettings> all = new ArrayList<>();
     for (ServerInfo master : source.masters()) {
-      if (master.isFlotilla()) { // Up to 0.4.0, it accepts the setting and ignores it.
+      if (isUnstoppable(master)) {
         throw new CliException(ExitCode.REFUSED, "source-refused", UNSTOPPABLE);
       }
       all.add(readSettings(master.address(), source.connection(master.address())));
@@ -132,7 +142,7 @@ final class WriteRefusal {
       }
       checkpoint.update(state -> state.addRefusing(master));
       unconfirmed = master;
-      connection.sendNow("CONFIG", "SET", MIN_REPLICAS, IMPOSSIBLE_REPLICAS + id);
+      connection.sendNow("CONFIG", "SET", MIN_REPLICAS, value());
       connection.sendNow("CONFIG", "SET", MAX_LAG, lag.equals("0") ? DEFAULT_MAX_LAG : lag);
     }
     // A master that does not reply must not delay an abort.

@@ -27,6 +27,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class RedisSource implements AutoCloseable {
   private static final int OLDEST_MAJOR_VERSION = 5;
+  private static final long UNREACHABLE_OFFSET = 1L << 59;
   private static final String SCAN_COUNT = "2000";
   private static final List<String> DELETIONS =
       List.of("del", "unlink", "hdel", "getdel", "hgetdel", "delex", "delifeq");
@@ -238,6 +239,38 @@ public final class RedisSource implements AutoCloseable {
           .forEach(database -> selected.add(Integer.valueOf(database.group(1))));
     }
     return selected;
+  }
+
+  /** Tests whether a master of the last refresh accepts writes. */
+  public WriteProbe probeWrite(HostPort master) throws IOException {
+    if (slots != null && !slots.owners().contains(master)) {
+      return new WriteProbe(WriteProbe.Outcome.REFUSES, "it has no slots");
+    }
+    String key = WriteProbe.KEY;
+    for (int i = 0; slots != null && !master.equals(slots.owners().get(slotOf(key))); i++) {
+      key = WriteProbe.KEY + i;
+    }
+    return WriteProbe.run(connection(master), key);
+  }
+
+  private static int slotOf(String key) {
+    return SlotMap.slot(ByteString.copyFromUtf8(key));
+  }
+
+  /**
+   * Gives a Flotilla master the offset at which this stream has every acknowledged write. Its INFO
+   * cannot, because each stream has its own offsets. A stream that has ended never reaches it.
+   */
+  public void readStreamOffset(String replicationId) throws IOException {
+    ServerInfo master = masters.getFirst();
+    RedisConnection connection = connection(master.address());
+    RedisReply reply = connection.tryCall("REPLCONF", "STREAM-OFFSET", replicationId);
+    long offset = -1; // The other shards' changes are copied while one is unavailable.
+    if (!reply.isTemporaryError()) {
+      connection.check(reply, "REPLCONF");
+      offset = reply.number();
+    }
+    masters = List.of(master.withReplicationOffset(offset < 0 ? UNREACHABLE_OFFSET : offset));
   }
 
   /** Makes this process visible to {@link #isFollowed} although it is not a replica. */

@@ -41,6 +41,7 @@ public final class ReplicationLink implements AutoCloseable {
 
   private volatile HostPort address;
   private volatile StreamPosition position;
+  private volatile StreamPosition copied = StreamPosition.getDefaultInstance();
   private volatile long lastWriteOffset;
   private volatile boolean streaming;
   private volatile boolean closed;
@@ -72,6 +73,11 @@ public final class ReplicationLink implements AutoCloseable {
 
   public StreamPosition position() {
     return position;
+  }
+
+  /** Notes that every change before this position is in the cluster or the checkpoint. */
+  public void copied(StreamPosition upTo) {
+    copied = upTo;
   }
 
   /** The offset after the last write that certainly came from a client. */
@@ -128,13 +134,22 @@ public final class ReplicationLink implements AutoCloseable {
     if (!server.runId().equals(position.getRunId()) || !server.isMaster()) {
       throw new IOException("the master has changed");
     }
+    if (server.isFlotilla() && !server.isFollowableFlotilla()) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          REFUSED,
+          "The stream of a Flotilla cluster needs a plain port and feature level 7.");
+    }
     CommandKeys table = new CommandKeys(handshake(connection, "COMMAND"));
     synchronize(connection);
     RespReader in = connection.reader();
     long baseOffset = position.getOffset() - in.consumedBytes();
     ChangeParser parser =
         new ChangeParser(in, table, this::keysOf, listener, position.getSelectedDatabase());
-    Thread.ofPlatform().name("replication-acks").daemon().start(() -> acknowledge(connection));
+    Thread.ofPlatform()
+        .name("replication-acks")
+        .daemon()
+        .start(() -> acknowledge(connection, server.isFlotilla()));
     streaming = true;
     StreamPosition.Builder reached = position.toBuilder();
     while (!closed) {
@@ -201,12 +216,15 @@ public final class ReplicationLink implements AutoCloseable {
 
   /**
    * Sends acknowledgments until the connection closes. A diskless master starts the stream only
-   * after one. The offset is always 0, so that WAIT and FAILOVER never rely on this replica.
+   * after one. Redis always gets offset 0, so that WAIT and FAILOVER never rely on this replica.
+   * Flotilla gets what has been copied, because it retains the rest and reports it as the lag.
    */
-  private static void acknowledge(RedisConnection connection) {
+  private void acknowledge(RedisConnection connection, boolean isFlotilla) {
     try {
       while (true) {
-        connection.sendNow("REPLCONF", "ACK", "0");
+        StreamPosition upTo = copied;
+        boolean counts = isFlotilla && upTo.getReplicationId().equals(position.getReplicationId());
+        connection.sendNow("REPLCONF", "ACK", Long.toString(counts ? upTo.getOffset() : 0));
         Thread.sleep(ACK_INTERVAL);
       }
     } catch (IOException | InterruptedException e) {

@@ -7,6 +7,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 
 /** One server's reply to INFO. */
 public record ServerInfo(HostPort address, Map<String, String> fields) {
@@ -14,6 +15,7 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
   private static final List<String> EXPIRING =
       List.of("expires", "subexpiry", "keys_with_volatile_items");
 
+  private static final int FLOTILLA_DATABASES = 16;
   private static final Pattern DATABASE = Pattern.compile("db\\d{1,9}");
 
   /** {@code flotilla follow} and other tools that replicate have port 0. */
@@ -72,6 +74,31 @@ public record ServerInfo(HostPort address, Map<String, String> fields) {
 
   public boolean isFlotilla() {
     return fields.containsKey("flotilla_version");
+  }
+
+  /**
+   * Whether it is a plain port whose stream a follower can wait for, and whose writes it can stop.
+   */
+  public boolean isFollowableFlotilla() {
+    return fields.containsKey("flotilla_migration") && number("cluster_enabled") == 0;
+  }
+
+  /** The databases that may have keys. Flotilla's INFO omits those on nodes that are down. */
+  public List<Integer> databasesToRead() {
+    return isFlotilla() && number("cluster_enabled") == 0
+        ? IntStream.range(0, FLOTILLA_DATABASES).boxed().toList()
+        : databases();
+  }
+
+  /** The keys of all databases. */
+  public long totalKeys() {
+    return databases().stream().mapToLong(this::keys).sum();
+  }
+
+  ServerInfo withReplicationOffset(long offset) {
+    Map<String, String> changed = new HashMap<>(fields);
+    changed.put("master_repl_offset", Long.toString(offset));
+    return new ServerInfo(address, changed);
   }
 
   boolean isSentinel() {

@@ -51,6 +51,7 @@ public final class WriteCounters {
     for (ServerInfo master : source.masters()) {
       ServerInfo now = source.info(master.address(), "all");
       ServerInfo start = startByRunId.get(now.runId());
+      complete &= !now.isFlotilla(); // A node counts only its own clients.
       if (start != null && isContinuous(start, now)) {
         addCalls(start, now, calls);
       } else {

@@ -1,6 +1,7 @@
 package io.flotilla.node.admin;
 
 import io.flotilla.node.clusterwide.MetadataEditor;
+import io.flotilla.node.clusterwide.MigrationEditor;
 import io.flotilla.node.metadata.RetryBudget;
 import io.flotilla.node.rpc.AdminException;
 import io.flotilla.node.rpc.AdminException.Kind;
@@ -8,27 +9,23 @@ import io.flotilla.node.rpc.LeaderRpcClient;
 import io.flotilla.node.rpc.RpcHandlers;
 import io.flotilla.proto.admin.MigrationStatus;
 import io.flotilla.proto.metadata.LiveMigration;
-import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.migration.MigrationState;
 import io.flotilla.statemachine.command.CommandException;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.settings.MigrationFence;
 import java.time.Duration;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /** Reads and changes the metadata's record of a migration from Redis. Calls block. */
 final class LiveMigrations {
-  private static final Logger log = LoggerFactory.getLogger(LiveMigrations.class);
-
   /** Enough for an election. */
   private static final Duration TIMEOUT = Duration.ofSeconds(10);
 
-  private final LeaderRpcClient leaders;
+  private final MigrationEditor record;
   private final MetadataEditor editor;
 
   LiveMigrations(LeaderRpcClient leaders) {
-    this.leaders = leaders;
+    this.record = new MigrationEditor(leaders);
     this.editor = new MetadataEditor(leaders);
   }
 
@@ -44,21 +41,17 @@ final class LiveMigrations {
   MigrationStatus put(LiveMigration next) {
     RetryBudget budget = budget();
     try {
-      if (editor.latest(budget).getFeatureLevel() < FeatureLevel.LIVE_MIGRATIONS) {
+      int level = Math.max(FeatureLevel.LIVE_MIGRATIONS, MigrationState.of(next).featureLevel());
+      if (record.cluster().metadata().getFeatureLevel() < level
+          && editor.latest(budget).getFeatureLevel() < level) {
         throw new AdminException(
             Kind.FAILED_PRECONDITION,
             "old-level",
-            "recording a migration requires feature level 4: run `flotilla upgrade finalize`");
+            "this requires feature level " + level + ": run `flotilla upgrade finalize`");
       }
-      if (editor.commit(MetadataEntry.newBuilder().setPutLiveMigration(next).build(), budget)
-          == null) {
+      if (!record.put(next, budget)) {
         throw changed(Kind.ABORTED, editor.latest(budget).getLiveMigration());
       }
-      log.info(
-          "live migration recorded: state={} revision={}", next.getState(), next.getRevision());
-      long version = leaders.metadata().getSettingsVersion();
-      budget.retryOnEachShard(
-          leaders::metadata, shard -> leaders.settingsVersion(shard) >= version);
       return status(next);
     } catch (CommandException e) {
       throw failure(e);
@@ -88,9 +81,11 @@ final class LiveMigrations {
       throw new AdminException(
           Kind.FAILED_PRECONDITION,
           "cluster-left",
-          "the cluster has been left for "
-              + state.getLiveMigration().getSource()
-              + ": to write here again, run `flotilla leave --undo` with that URL");
+          MigrationState.isStoppedByCutOver(state.getLiveMigration())
+              ? "a cut-over to another cluster has stopped the writes: see `flotilla status`"
+              : "the cluster has been left for "
+                  + state.getLiveMigration().getSource()
+                  + ": to write here again, run `flotilla leave --undo` with that URL");
     }
     if (fence.isActive()) {
       throw new AdminException(
@@ -104,21 +99,16 @@ final class LiveMigrations {
 
   static MigrationStatus status(LiveMigration migration) {
     return MigrationStatus.newBuilder()
-        .setId(migration.getId())
-        .setState(
-            switch (migration.getState()) {
-              case STATE_CUT_OVER -> "cut-over";
-              case STATE_ABANDONED -> "abandoned";
-              case STATE_LEAVING, STATE_PROMOTING -> "leaving";
-              case STATE_LEFT -> "left";
-              case STATE_RESUMED -> "resumed";
-              default -> "copying";
-            })
+        .setId(MigrationState.consentId(migration))
+        .setState(MigrationState.of(migration).label())
         .setSource(migration.getSource())
         .setReadOnlyDatabases(MigrationFence.of(migration).databases())
         .setStartedMillis(migration.getStartedMillis())
         .setEndedMillis(migration.getEndedMillis())
         .addAllUndoCommands(migration.getUndoCommandsList())
+        .setCopiedUntilMillis(migration.getCopiedUntilMillis())
+        .setScanning(migration.getScanning())
+        .setUncopied(migration.getUncopied())
         .build();
   }
 
@@ -129,6 +119,7 @@ final class LiveMigrations {
         switch (latest.getState()) {
           case STATE_CUT_OVER -> "another `flotilla follow` has completed the cut-over";
           case STATE_ABANDONED -> "the migration was abandoned";
+          case STATE_TAKEN_OVER -> "the cluster has taken over from its source";
           case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT ->
               "another `flotilla leave` has stopped writes, for " + latest.getSource();
           case STATE_RESUMED -> "another command has undone `flotilla leave`";

@@ -16,6 +16,11 @@ final class RedisReplicaWarnings {
 
   static List<String> of(List<NodeStatus> nodes, LiveMigration migration) {
     List<String> warnings = new ArrayList<>();
+    if (migration.getState() == LiveMigration.State.STATE_COPYING && migration.getUncopied() > 0) {
+      warnings.add(
+          migration.getUncopied()
+              + " keys or definitions of the source cannot be copied: \"flotilla follow\" names them");
+    }
     for (NodeStatus node : nodes) {
       for (RedisReplica replica : node.getRedisReplicasList()) {
         if (migration.getState() == LiveMigration.State.STATE_LEFT

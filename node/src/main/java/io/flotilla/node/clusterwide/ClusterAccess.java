@@ -28,6 +28,9 @@ public interface ClusterAccess {
   /** The function library version that the shard's leader has applied; 0 if no leader responds. */
   long librariesVersion(GroupId shard);
 
+  /** The same for the settings, which include a migration's fence. */
+  long settingsVersion(GroupId shard);
+
   /** The metadata version whose ACL users the given node enforces; 0 if it does not respond. */
   long usersVersion(String node);
 

@@ -48,6 +48,11 @@ final class ScratchCluster implements ClusterAccess {
   }
 
   @Override
+  public long settingsVersion(GroupId shard) {
+    return state.getSettingsVersion();
+  }
+
+  @Override
   public long usersVersion(String node) {
     return state.getVersion();
   }

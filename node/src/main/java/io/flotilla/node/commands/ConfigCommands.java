@@ -71,6 +71,7 @@ final class ConfigCommands {
   private final PeerQueries queries;
   private final ConfigPropagation propagation;
   private final ClusterAccess cluster;
+  private final CutOverFence fence;
 
   ConfigCommands(
       NodeInfo nodeInfo,
@@ -79,6 +80,7 @@ final class ConfigCommands {
       SharedValues values,
       ClusterAccess cluster) {
     this.cluster = cluster;
+    this.fence = new CutOverFence(cluster);
     this.propagation = new ConfigPropagation(parameters, queries, values);
     this.queries = queries;
     this.nodeInfo = nodeInfo;
@@ -97,7 +99,7 @@ final class ConfigCommands {
     queries.serve(Query.RESET_STATS, request -> resetCounts(request.context()));
     bindings
         .inOrder("config|get", CommandUtils.lookup(this::get))
-        .inOrder("config|set", (NodeCommand.Async) this::set)
+        .inOrder("config|set", (NodeCommand.Async) this::setOrFence)
         .inEntry("config|set", EntryCommand.thenOnNode(this::forEntry))
         .beforeExec(
             "config|set", (session, queued, limits) -> validate(session, queued.arguments()))
@@ -131,7 +133,8 @@ final class ConfigCommands {
         .forEach((name, value) -> {
           pairs.add(Reply.bulk(name));
           String plainValue = PlainParameters.value(session, name, value);
-          pairs.add(Reply.bulk(plainValue == null ? value : plainValue));
+          String shown = CutOverFence.isParameter(name) ? fence.value().orElse(value) : value;
+          pairs.add(Reply.bulk(plainValue == null ? shown : plainValue));
         });
     return new Reply.Map(pairs);
   }
@@ -156,6 +159,10 @@ final class ConfigCommands {
       }
       if (changes.containsKey(name)) {
         throw new CommandException(failed(name, "duplicate parameter"));
+      }
+      if (CutOverFence.isParameter(name) && fence.value().isPresent()) {
+        throw new CommandException(
+            failed(name, "a cut-over has stopped writes: set it alone, outside a transaction"));
       }
       changes.put(name, Ascii.text(argv[i + 1]));
     }
@@ -200,6 +207,43 @@ final class ConfigCommands {
       return null;
     }
     return words.size() == 2 ? null : words.stream().map(Ascii::bytes).toArray(byte[][]::new);
+  }
+
+  private void setOrFence(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    if (argv.length != 4 || !CutOverFence.isParameter(Ascii.text(argv[2]))) {
+      set(session, argv, later);
+      return;
+    }
+    String value = Ascii.text(argv[3]);
+    if (fence.stopsWrites(value)) {
+      new ClusterWideCommand(CommandRunner.Target.NODE, any -> fence.stop(value))
+          .start(session, argv, later);
+    } else if (!fence.isAvailable()) {
+      set(session, argv, later);
+    } else {
+      liftFence(session, argv, later);
+    }
+  }
+
+  private void liftFence(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    String name = Ascii.text(argv[2]).toLowerCase(Locale.ROOT);
+    try {
+      var unused = parameters.check(session.context(), name, Ascii.text(argv[3]));
+    } catch (BadValue e) {
+      later.complete(failed(name, String.valueOf(e.getMessage())));
+      return;
+    }
+    new ClusterWideCommand(CommandRunner.Target.NODE, any -> fence.lift())
+        .start(
+            session,
+            argv,
+            outcome -> {
+              if (outcome instanceof Reply.Error) {
+                later.complete(outcome);
+              } else {
+                set(session, argv, later);
+              }
+            });
   }
 
   private void set(Session session, byte[][] argv, NodeCommand.ReplyCallback later) {

@@ -74,7 +74,7 @@ final class RdbTransfer {
           } catch (IOException | InterruptedException | RuntimeException e) {
             log.warn(
                 "cannot send an RDB file: client={} cause={}", connection.remote(), e.toString());
-            fail(e);
+            fail("ERR", e);
           }
         });
   }
@@ -118,12 +118,12 @@ final class RdbTransfer {
   }
 
   /** Closes the connection, after an error if the client can still read one. */
-  void fail(Exception cause) {
+  void fail(String code, Exception cause) {
     onLoop(
         begun
             ? connection::abort
             : () -> {
-              connection.reply(Reply.error("ERR " + cause.getMessage()), Protocol.RESP2);
+              connection.reply(Reply.error(code + " " + cause.getMessage()), Protocol.RESP2);
               connection.closeAfterReplies();
             });
   }

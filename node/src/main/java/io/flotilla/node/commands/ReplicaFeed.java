@@ -8,9 +8,12 @@ import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.ClientType;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
+import io.flotilla.proto.migration.ReplicaAnnouncement;
 import io.flotilla.statemachine.bytes.Ascii;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Semaphore;
 import java.util.function.Consumer;
@@ -32,6 +35,7 @@ final class ReplicaFeed implements SessionFeature {
   /**
    * How the client has asked for the stream.
    *
+   * @param isReplica whether it has announced a port, as a server does
    * @param replicationId null after SYNC, whose client neither reads a status line nor sends
    *     offsets
    * @param offset the bytes of that stream that the client has
@@ -41,6 +45,8 @@ final class ReplicaFeed implements SessionFeature {
    */
   record Handshake(
       String address,
+      boolean isReplica,
+      ReplicaAnnouncement announcement,
       @Nullable String replicationId,
       long offset,
       boolean acceptsMarker,
@@ -51,6 +57,20 @@ final class ReplicaFeed implements SessionFeature {
 
     boolean isPsync() {
       return replicationId != null;
+    }
+
+    /** Whether the client will replace its data with the file, as far as this node can tell. */
+    boolean loadsKeys() {
+      return !fileOnly && content == Content.ALL;
+    }
+  }
+
+  /** The client gets no stream for now. */
+  private static final class Refusal extends IOException {
+    private static final long serialVersionUID = 1;
+
+    Refusal(String cause) {
+      super(cause);
     }
   }
 
@@ -87,16 +107,25 @@ final class ReplicaFeed implements SessionFeature {
       if (handshake.fileOnly) {
         ReplicaLink unused = synchronize(replicas); // It ends with the session.
         transfer.close();
+      } else if (!session.isPlain()) {
+        throw new Refusal(
+            "a replication stream has the keys of all masters, so only a plain port sends it");
       } else {
         ReplicaLink started = resume(replicas);
         stream(started == null ? synchronize(replicas) : started);
       }
+    } catch (Refusal e) {
+      if (replicas.shouldLogRefusal()) {
+        log.warn("refused a Redis replica: replica={} cause={}", handshake.address, e.getMessage());
+      }
+      // After any other error, Redis reconnects without a delay.
+      transfer.fail(handshake.isReplica ? "NOMASTERLINK" : "ERR", e);
     } catch (IOException | InterruptedException | RuntimeException e) {
       log.info(
           "closed the link of a Redis replica: replica={} cause={}",
           handshake.address,
           e.getMessage());
-      transfer.fail(e);
+      transfer.fail("ERR", e);
     }
   }
 
@@ -119,16 +148,14 @@ final class ReplicaFeed implements SessionFeature {
   }
 
   private ReplicaLink synchronize(RedisReplicas replicas) throws IOException, InterruptedException {
-    if (replicas.isClusterLeft()) {
-      throw new IOException(
-          "this cluster has been left, so a replica may have newer data than it: run REPLICAOF NO"
-              + " ONE there, or 'flotilla leave --undo'");
+    if (handshake.loadsKeys()) {
+      requirePermission(replicas);
     }
     ReplicaLink opened =
         replicas
             .open(handshake.address, handshake.isPsync() && !handshake.fileOnly, session::kill)
             .orElseThrow(() ->
-                new IOException(
+                new Refusal(
                     "this node already serves %s Redis replicas; use another node"
                         .formatted(RedisReplicas.MAX_STREAMS)));
     link.complete(opened);
@@ -138,7 +165,7 @@ final class ReplicaFeed implements SessionFeature {
       transfer.send(Ascii.bytes("+FULLRESYNC " + opened.replicationId() + " 0\r\n"));
     }
     opened.awaitTurn(transfer::keepAlive);
-    RdbExport file = opened.file(handshake.isValkey);
+    RdbExport file = opened.file(handshake.isValkey, module -> hasModule(replicas, module));
     if (handshake.acceptsMarker) {
       transfer.sendFile(file, handshake.content, permits);
     } else {
@@ -147,6 +174,27 @@ final class ReplicaFeed implements SessionFeature {
       opened.acknowledge(0); // Only a client that looks for the marker must find nothing after it.
     }
     return opened;
+  }
+
+  private void requirePermission(RedisReplicas replicas) throws Refusal {
+    Optional<String> refusal;
+    try {
+      refusal =
+          replicas.refusal(
+              Objects.requireNonNullElse(handshake.replicationId, "?"), handshake.announcement);
+    } catch (IOException e) {
+      refusal = Optional.of("the metadata is unavailable: " + e.getMessage());
+    }
+    if (refusal.isPresent()) {
+      throw new Refusal(refusal.get());
+    }
+  }
+
+  private boolean hasModule(RedisReplicas replicas, String module) {
+    return !handshake.isReplica
+        || !handshake.loadsKeys()
+        || replicas.sendsModuleValues()
+        || handshake.announcement.modules().contains(module);
   }
 
   private void stream(ReplicaLink started) throws IOException, InterruptedException {

@@ -9,14 +9,17 @@ import static io.flotilla.statemachine.command.CommandFlag.NO_MULTI;
 import static io.flotilla.statemachine.command.CommandFlag.STALE;
 
 import io.flotilla.node.backup.RdbExport.Content;
+import io.flotilla.node.clusterwide.ClusterWideCommand;
 import io.flotilla.node.commands.ReplicaFeed.Handshake;
 import io.flotilla.node.session.ClientRequest;
 import io.flotilla.node.session.CommandRegistry.Bindings;
 import io.flotilla.node.session.CommandRunner;
 import io.flotilla.node.session.CommandRunner.Ordering;
 import io.flotilla.node.session.CommandRunner.Target;
+import io.flotilla.node.session.NodeCommand;
 import io.flotilla.node.session.Session;
 import io.flotilla.node.session.SessionFeature;
+import io.flotilla.proto.migration.ReplicaAnnouncement;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.bytes.Integers;
 import io.flotilla.statemachine.command.CommandException;
@@ -24,6 +27,8 @@ import io.flotilla.statemachine.command.CommandSpec;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.command.RedisErrors;
 import io.flotilla.statemachine.reply.Reply;
+import java.io.IOException;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.Semaphore;
@@ -62,6 +67,9 @@ final class ReplicationCommands {
    */
   private static final int MAX_TRANSFERS = 2;
 
+  /** Enough for an election. */
+  private static final Duration OFFSET_TIMEOUT = Duration.ofSeconds(5);
+
   private static final Reply NO_REPLICAS =
       Reply.error("ERR a Redis replica needs feature level 6; run 'flotilla upgrade finalize'");
 
@@ -76,11 +84,12 @@ final class ReplicationCommands {
     boolean acceptsNewId;
     boolean isValkey;
     long port;
-    String host = "";
+    ReplicaAnnouncement announcement = ReplicaAnnouncement.parse("");
     Content content = Content.ALL;
 
     String address(String remote) {
       int colon = remote.lastIndexOf(':');
+      String host = HOST.matcher(announcement.host()).matches() ? announcement.host() : "";
       return (host.isEmpty() ? remote.substring(0, colon) : host)
           + (port == 0 ? remote.substring(colon) : ":" + port);
     }
@@ -106,7 +115,9 @@ final class ReplicationCommands {
     bindings
         .run("sync", new Sync(node, transfers, false))
         .run("psync", new Sync(node, transfers, true))
-        .inOrder("replconf", CommandUtils.prompt(ReplicationCommands::configure))
+        .inOrder(
+            "replconf",
+            (NodeCommand.Async) (session, argv, later) -> replconf(node, session, argv, later))
         .inOrder("replicaof", CommandUtils.prompt(ReplicationCommands::replicaOf))
         .inOrder("slaveof", CommandUtils.prompt(ReplicationCommands::replicaOf));
   }
@@ -123,6 +134,28 @@ final class ReplicationCommands {
         port == null || port < 0 || port > 65_535
             ? "ERR Invalid master port"
             : "ERR REPLICAOF is not supported on Flotilla: to copy a running server, see 'flotilla follow'");
+  }
+
+  private static void replconf(
+      NodeInfo node, Session session, byte[][] argv, NodeCommand.ReplyCallback later) {
+    if (argv.length == 3
+        && Ascii.equalsIgnoreCase(argv[1], "STREAM-OFFSET")
+        && session.featureIfUsed(ReplicaFeed.class) == null) {
+      new ClusterWideCommand(CommandRunner.Target.NODE, any -> streamOffset(node, shown(argv[2])))
+          .start(session, argv, later);
+    } else {
+      later.complete(configure(session, argv));
+    }
+  }
+
+  /** Takes the place of INFO's master_repl_offset, because every stream has its own offsets. */
+  private static Reply streamOffset(NodeInfo node, String replicationId) {
+    try {
+      return Reply.integer(
+          node.redisReplicas().awaitOffset(replicationId, OFFSET_TIMEOUT).orElse(-1));
+    } catch (IOException | InterruptedException e) {
+      return Reply.error("TRYAGAIN " + e.getMessage());
+    }
   }
 
   private static Reply configure(Session session, byte[][] argv) {
@@ -153,8 +186,7 @@ final class ReplicationCommands {
             options.acceptsMarker |= Ascii.equalsIgnoreCase(value, "EOF");
             options.acceptsNewId |= Ascii.equalsIgnoreCase(value, "PSYNC2");
           }
-          case "IP-ADDRESS" ->
-              options.host = HOST.matcher(shown(value)).matches() ? shown(value) : "";
+          case "IP-ADDRESS" -> options.announcement = ReplicaAnnouncement.parse(shown(value));
           case "VERSION" -> options.isValkey = true; // Redis does not send it.
           default ->
               throw new CommandException("ERR Unrecognized REPLCONF option: " + shown(argv[i]));
@@ -221,6 +253,8 @@ final class ReplicationCommands {
         Handshake handshake =
             new Handshake(
                 options.address(session.connection().remote()),
+                options.isReplica,
+                options.announcement,
                 isPsync ? shown(argv[1]) : null,
                 isPsync ? Integers.parseStrict(argv[2]) - 1 : 0,
                 options.acceptsMarker,

@@ -10,6 +10,9 @@ import io.flotilla.node.session.SessionContext;
 import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.RedisReplicaState;
 import io.flotilla.proto.json.JsonMapping;
+import io.flotilla.proto.metadata.LiveMigration;
+import io.flotilla.proto.migration.MigrationState;
+import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.ids.NodeId;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
@@ -85,9 +88,21 @@ final class ReplicationInfo {
                   each.lagSeconds()));
     }
     redisReplicas(field);
+    migration(field);
     field.accept("master_failover_state", "no-failover");
     field.accept("master_replid", (routes.view().clusterId() + "0".repeat(40)).substring(0, 40));
     field.accept("master_repl_offset", offset);
+  }
+
+  /** Another cluster's {@code flotilla follow} reads these. */
+  private void migration(BiConsumer<String, Object> field) {
+    LiveMigration migration = nodeInfo.redisReplicas().migration();
+    if (routes.view().featureLevel() >= FeatureLevel.STANDBYS) {
+      field.accept("flotilla_migration", MigrationState.of(migration).label());
+    }
+    if (MigrationState.isStoppedByCutOver(migration)) {
+      field.accept("min_slaves_good_slaves", 0);
+    }
   }
 
   /** Redis's Sentinel would promote a replica that is listed under Redis's own field names. */

@@ -708,6 +708,14 @@ public final class ConfigKeys {
               "How long a disconnected Redis replica can continue its stream.",
               "Covers the restart of a large replica. Until then, all nodes record changes for it."));
 
+  public static final ConfigKey<Boolean> PSYNC_MODULE_VALUES =
+      key(
+          ConfigKey.bool(
+              "psync.module-values",
+              false,
+              "Whether every Redis replica can load JSON and the probabilistic types.",
+              "Redis exits if its file has a value of a module that it lacks, and cannot start again."));
+
   public static final ConfigKey<Integer> ARCHIVE_MAX_BACKLOG_MEBIBYTES =
       key(
           ConfigKey.integer(

@@ -1,20 +1,26 @@
 package io.flotilla.node.psync;
 
+import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.RedisReplicaState;
-import io.flotilla.proto.metadata.LiveMigration.State;
+import io.flotilla.proto.metadata.LiveMigration;
+import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.proto.metadata.Shard;
+import io.flotilla.proto.migration.FullSyncRule;
+import io.flotilla.proto.migration.MigrationState;
+import io.flotilla.proto.migration.ReplicaAnnouncement;
+import io.flotilla.proto.migration.ReplicationIds;
 import java.io.IOException;
 import java.security.SecureRandom;
 import java.time.Duration;
 import java.util.HashMap;
-import java.util.HexFormat;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.NoSuchElementException;
 import java.util.Optional;
+import java.util.OptionalLong;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.LongAdder;
 
@@ -32,10 +38,12 @@ public final class RedisReplicas implements AutoCloseable {
 
   private static final Duration DELAY_MEMORY = Duration.ofMinutes(30);
   private static final int MAX_REMEMBERED = 64;
-  private static final int ID_BYTES = 20;
 
   /** The number of streams that have been created. */
   public final LongAdder fullSyncs = new LongAdder();
+
+  /** A refused replica asks again every second. */
+  private final LogThrottle refusals = new LogThrottle(Duration.ofSeconds(30));
 
   private record RecentSyncs(int count, long lastNanos) {}
 
@@ -64,13 +72,30 @@ public final class RedisReplicas implements AutoCloseable {
     return streams.stream().filter(stream -> stream.id.equals(id)).findFirst();
   }
 
-  /**
-   * Whether {@code flotilla leave} may have promoted a replica. If that restarts with its old
-   * configuration, a file would erase the writes that it has accepted since.
-   */
-  public boolean isClusterLeft() {
-    State state = environment.metadata().get().getLiveMigration().getState();
-    return state == State.STATE_PROMOTING || state == State.STATE_LEFT;
+  /** Whether the node's settings say that every replica can load the values of modules. */
+  public boolean sendsModuleValues() {
+    return environment.sendsModuleValues();
+  }
+
+  /** The latest migration, as this node has applied it. */
+  public LiveMigration migration() {
+    return environment.metadata().get().getLiveMigration();
+  }
+
+  /** Returns why this replica must not get a file, which would erase its data. Blocks. */
+  public Optional<String> refusal(String replicationId, ReplicaAnnouncement replica)
+      throws IOException {
+    if (!ReplicationIds.isOf(environment.metadata().get().getClusterId(), replicationId)) {
+      environment.nodes().awaitMetadata(); // After a restart, this node may have an old state.
+    }
+    MetadataState state = environment.metadata().get();
+    return FullSyncRule.refusal(
+        state.getClusterId(), MigrationState.of(state.getLiveMigration()), replicationId, replica);
+  }
+
+  /** Whether to log a refusal now. */
+  public synchronized boolean shouldLogRefusal() {
+    return refusals.isDue(environment.nanoTime().getAsLong());
   }
 
   /**
@@ -90,10 +115,8 @@ public final class RedisReplicas implements AutoCloseable {
     if (open().size() >= MAX_STREAMS) {
       return Optional.empty();
     }
-    byte[] id = new byte[ID_BYTES];
-    random.nextBytes(id);
-    ReplicaStream stream =
-        new ReplicaStream(environment, HexFormat.of().formatHex(id), address, acknowledges);
+    String id = ReplicationIds.create(environment.metadata().get().getClusterId(), random);
+    ReplicaStream stream = new ReplicaStream(environment, id, address, acknowledges);
     ReplicaLink link = new ReplicaLink(environment, stream, -1, nextDelay(address), abort);
     var unused = stream.attach(link, 0);
     streams.add(stream);
@@ -134,16 +157,43 @@ public final class RedisReplicas implements AutoCloseable {
       throws IOException, InterruptedException {
     ReplicaStream stream = find(id).filter(open()::contains).orElseThrow();
     long deadlineNanos = environment.nanoTime().getAsLong() + timeout.toNanos();
-    environment.nodes().awaitMetadata();
-    Map<String, Long> indexes = new HashMap<>();
-    for (Shard shard : environment.metadata().get().getShardsList()) {
-      indexes.put(shard.getId(), commitBarrier(stream, shard, deadlineNanos));
-    }
+    Map<String, Long> indexes = commitBarriers(stream, deadlineNanos);
     Duration left = Duration.ofNanos(deadlineNanos - environment.nanoTime().getAsLong());
     if (!stream.awaitApplied(indexes, left)) {
       throw new IOException("the replica has not caught up within " + timeout.toMillis() + " ms");
     }
     return stream.status();
+  }
+
+  /**
+   * Returns the offset up to which a stream has every write that was acknowledged before this call;
+   * empty if there is no such stream.
+   *
+   * @throws IOException if the stream ends or the time runs out
+   */
+  public OptionalLong awaitOffset(String id, Duration timeout)
+      throws IOException, InterruptedException {
+    ReplicaStream stream = find(id).filter(open()::contains).orElse(null);
+    if (stream == null) {
+      return OptionalLong.empty();
+    }
+    long deadlineNanos = environment.nanoTime().getAsLong() + timeout.toNanos();
+    Map<String, Long> indexes = commitBarriers(stream, deadlineNanos);
+    Duration left = Duration.ofNanos(deadlineNanos - environment.nanoTime().getAsLong());
+    return OptionalLong.of(
+        stream
+            .awaitOffset(indexes, left)
+            .orElseThrow(() -> new IOException("the stream lacks the changes of a shard")));
+  }
+
+  private Map<String, Long> commitBarriers(ReplicaStream stream, long deadlineNanos)
+      throws IOException, InterruptedException {
+    environment.nodes().awaitMetadata();
+    Map<String, Long> indexes = new HashMap<>();
+    for (Shard shard : environment.metadata().get().getShardsList()) {
+      indexes.put(shard.getId(), commitBarrier(stream, shard, deadlineNanos));
+    }
+    return indexes;
   }
 
   private long commitBarrier(ReplicaStream stream, Shard shard, long deadlineNanos)

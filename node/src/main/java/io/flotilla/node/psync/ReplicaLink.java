@@ -17,6 +17,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.Consumer;
 import java.util.function.LongConsumer;
+import java.util.function.Predicate;
 
 /**
  * One connection's side of a replication stream. One thread writes the file and reads the stream;
@@ -70,18 +71,22 @@ public final class ReplicaLink implements AutoCloseable {
     }
   }
 
-  /** Returns an export that starts the stream, and writes the file that precedes it. */
-  public RdbExport file(boolean forValkey) {
-    return (content, output) -> write(content, forValkey, output);
+  /**
+   * Returns an export that starts the stream, and writes the file that precedes it. It fails before
+   * the first byte if the file needs a module that the client lacks.
+   */
+  public RdbExport file(boolean forValkey, Predicate<String> hasModule) {
+    return (content, output) -> write(content, forValkey, hasModule, output);
   }
 
-  private void write(Content content, boolean forValkey, Consumer<ByteString> output)
+  private void write(
+      Content content, boolean forValkey, Predicate<String> hasModule, Consumer<ByteString> output)
       throws IOException {
     stream.startRecording();
     List<Library> libraries = content == Content.NOTHING ? List.of() : stream.firstLibraries;
     ClusterBackup backup = environment.backups().apply(() -> metadataWith(libraries), output);
     try {
-      backup.runForReplica(content == Content.ALL, forValkey, new SnapshotListener());
+      backup.runForReplica(content == Content.ALL, forValkey, new SnapshotListener(hasModule));
     } catch (BackupException e) {
       throw new IOException(e.getMessage(), e);
     }
@@ -123,6 +128,12 @@ public final class ReplicaLink implements AutoCloseable {
   }
 
   private final class SnapshotListener implements ClusterBackup.SnapshotListener {
+    private final Predicate<String> hasModule;
+
+    SnapshotListener(Predicate<String> hasModule) {
+      this.hasModule = hasModule;
+    }
+
     @Override
     public void taken(Map<Shard, Long> indexes) {
       stream.beginAt(indexes);
@@ -135,6 +146,13 @@ public final class ReplicaLink implements AutoCloseable {
 
     @Override
     public void counted(CutCount count) {
+      for (String module : count.getModulesList()) {
+        if (!hasModule.test(module)) {
+          throw new IllegalStateException(
+              "the data needs the module %s, without which Redis would exit: attach the replica with 'flotilla leave URL --standby', or set psync.module-values"
+                  .formatted(module));
+        }
+      }
       stream.require(count.getModulesList());
       if (count.getFieldDeadlines()) {
         stream.require(List.of(Requirement.HASH_FIELD_TTL));

@@ -13,6 +13,7 @@ import java.time.Duration;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.SortedSet;
 import java.util.TreeSet;
 import java.util.concurrent.RejectedExecutionException;
@@ -362,19 +363,34 @@ final class ReplicaStream implements ShardReaders.Output {
     long deadlineNanos = now() + timeout.toNanos();
     lock.lock();
     try {
-      if (!await(
-          () -> hasLoaded && readers != null && readers.hasMerged(indexes),
-          timeout,
-          MERGE_POLL_NANOS)) {
+      OptionalLong merged = awaitOffset(indexes, timeout);
+      if (merged.isEmpty()) {
         return false;
       }
-      sendLibraries();
-      long offset = writtenOffset;
+      long offset = merged.getAsLong();
       if (acknowledges) {
         append(GETACK);
       }
       return await(
           () -> backlog.start() >= offset, Duration.ofNanos(deadlineNanos - now()), Long.MAX_VALUE);
+    } finally {
+      lock.unlock();
+    }
+  }
+
+  /** The same until the stream has them. Returns the offset after them, or none in time. */
+  OptionalLong awaitOffset(Map<String, Long> indexes, Duration timeout)
+      throws IOException, InterruptedException {
+    lock.lock();
+    try {
+      if (!await(
+          () -> hasLoaded && readers != null && readers.hasMerged(indexes),
+          timeout,
+          MERGE_POLL_NANOS)) {
+        return OptionalLong.empty();
+      }
+      sendLibraries();
+      return OptionalLong.of(writtenOffset);
     } finally {
       lock.unlock();
     }

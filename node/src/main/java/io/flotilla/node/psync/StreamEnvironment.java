@@ -33,4 +33,5 @@ public record StreamEnvironment(
     BooleanSupplier diskHasRoom,
     long backlogLimitBytes,
     Duration maxDisconnection,
+    boolean sendsModuleValues,
     LongSupplier nanoTime) {}

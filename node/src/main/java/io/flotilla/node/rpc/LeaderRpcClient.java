@@ -90,7 +90,7 @@ public final class LeaderRpcClient implements ClusterAccess {
     return appliedVersion(shard, LocalStatusResponse.LocalReplica::getLibrariesVersion);
   }
 
-  /** The version of the settings that the shard's leader has applied; 0 if it is unknown. */
+  @Override
   public long settingsVersion(GroupId shard) {
     return appliedVersion(shard, LocalStatusResponse.LocalReplica::getSettingsVersion);
   }

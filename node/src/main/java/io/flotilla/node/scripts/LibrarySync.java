@@ -30,7 +30,11 @@ public final class LibrarySync {
    */
   public SyncLibrariesResponse run(SyncLibrariesRequest request, Runnable checkFence) {
     SyncLibrariesResponse.Builder response = SyncLibrariesResponse.newBuilder();
-    LibrarySet wanted = compile(request.getPayloadsList(), response);
+    Set<ByteString> texts = texts(request.getPayloadsList(), response);
+    if (request.getCompareOnly()) {
+      return compare(texts, response);
+    }
+    LibrarySet wanted = compile(texts, response);
     try {
       ClusterLibraries.checkLimits(wanted);
       if (!request.getCheckOnly()
@@ -49,7 +53,19 @@ public final class LibrarySync {
     return response.build();
   }
 
-  private static LibrarySet compile(
+  private SyncLibrariesResponse compare(
+      Set<ByteString> texts, SyncLibrariesResponse.Builder response) {
+    try {
+      if (response.getProblemsCount() == 0) {
+        response.setEqual(Set.copyOf(libraries.read().texts()).equals(texts));
+      }
+    } catch (CommandException e) {
+      response.addProblems(e.reply().text());
+    }
+    return response.build();
+  }
+
+  private static Set<ByteString> texts(
       List<ByteString> payloads, SyncLibrariesResponse.Builder response) {
     Set<ByteString> texts = new LinkedHashSet<>();
     for (ByteString payload : payloads) {
@@ -60,6 +76,10 @@ public final class LibrarySync {
         response.addProblems("FUNCTION DUMP has a wrong checksum");
       }
     }
+    return texts;
+  }
+
+  private static LibrarySet compile(Set<ByteString> texts, SyncLibrariesResponse.Builder response) {
     LibrarySet set = LibrarySet.EMPTY;
     for (ByteString text : texts) {
       try {

@@ -4,10 +4,13 @@ import io.flotilla.node.metrics.NodeMetrics;
 import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.proto.admin.RedisReplica;
 import io.flotilla.proto.admin.RedisReplicaState;
+import io.flotilla.proto.metadata.LiveMigration;
+import io.flotilla.proto.migration.MigrationState;
+import java.time.Instant;
 import java.util.function.ToDoubleFunction;
 import java.util.stream.Collectors;
 
-/** Metrics of the Redis replicas that this node serves. */
+/** Metrics of the Redis replicas that this node serves, and of the cluster as a standby. */
 record RedisReplicaMeters(NodeMetrics metrics, RedisReplicas replicas) {
 
   /** Registers them. Call once. */
@@ -28,6 +31,18 @@ record RedisReplicaMeters(NodeMetrics metrics, RedisReplicas replicas) {
         "flotilla_redis_replica_full_syncs_total",
         "Full synchronizations of Redis replicas.",
         replicas.fullSyncs::sum);
+    metrics.gauge(
+        "flotilla_standby_lag_seconds",
+        "While the cluster follows a source: the age of the state that a takeover would keep. Otherwise 0.",
+        this::standbyLagSeconds);
+  }
+
+  private long standbyLagSeconds() {
+    LiveMigration migration = replicas.migration();
+    long sinceMillis = Math.max(migration.getStartedMillis(), migration.getCopiedUntilMillis());
+    return MigrationState.of(migration) == MigrationState.COPYING
+        ? Math.max(0, Instant.now().toEpochMilli() - sinceMillis) / 1000
+        : 0;
   }
 
   private void gauge(String name, String help, ToDoubleFunction<RedisReplica> value) {

@@ -406,6 +406,7 @@ public final class RunningNode implements AutoCloseable {
                       () -> !guard.isNearlyLow(),
                       (long) config.of(ConfigKeys.PSYNC_BACKLOG_MEBIBYTES) << 20,
                       Duration.ofSeconds(config.of(ConfigKeys.PSYNC_RECONNECT_SECONDS)),
+                      config.of(ConfigKeys.PSYNC_MODULE_VALUES),
                       System::nanoTime))));
       clientServer =
           newClientServer(diskAdmission, NodePersistence.open(config, member, rpc, calls));

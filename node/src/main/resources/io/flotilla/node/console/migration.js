@@ -21,7 +21,7 @@ function describeLeave({ state, source, started_millis, ended_millis }) {
   const heading = h(
     "div",
     { class: "heading" },
-    h("h2", {}, "Migration to ", h("bdi", {}, source)),
+    h("h2", {}, "Migration to ", h("bdi", {}, source || "another cluster")),
     badge(state === "resumed" ? "ok" : "warning", state),
   );
   if (state === "resumed") {
@@ -30,7 +30,7 @@ function describeLeave({ state, source, started_millis, ended_millis }) {
   return [
     heading,
     h("p", {}, `Since ${moment(started_millis)}, clients' writes fail with READONLY.`),
-    h("p", { class: "muted" }, "To allow writes here again: ", command(`flotilla leave ${source} --undo`)),
+    h("p", { class: "muted" }, "To allow writes here again: ", command(source ? `flotilla leave ${source} --undo` : "flotilla status")),
   ];
 }
 
@@ -44,6 +44,9 @@ function describe({ state, source, read_only_databases, started_millis, ended_mi
   );
   if (state === "cut-over") {
     return [heading, h("p", {}, `Cut over at ${moment(ended_millis)}. Clients may write to this cluster.`)];
+  }
+  if (state === "taken-over") {
+    return [heading, h("p", {}, `Taken over at ${moment(ended_millis)}. Clients may write, but the source's last writes may be missing.`)];
   }
   const undo =
     undo_commands.length === 0

@@ -55,6 +55,7 @@ public final class FakeSources implements ChangeRpc {
         () -> diskHasRoom,
         1 << 20,
         Duration.ofMinutes(5),
+        false,
         nanos::get);
   }
 

@@ -112,6 +112,11 @@ public final class MachineCluster implements ClusterAccess {
   }
 
   @Override
+  public long settingsVersion(GroupId shard) {
+    return shard.equals(down) ? 0 : metadata().getSettingsVersion();
+  }
+
+  @Override
   public long usersVersion(String node) {
     return users.getAsLong();
   }

@@ -2,6 +2,7 @@ package io.flotilla.statemachine.metadata;
 
 import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.MetadataState;
+import io.flotilla.proto.migration.MigrationState;
 import io.flotilla.statemachine.command.DatabaseArguments;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.statemachine.settings.MigrationFence;
@@ -29,7 +30,8 @@ final class LiveMigrationRegistry {
     }
     if (next.getId().isEmpty()
         || next.getRun() == 0
-        || !exists(next.getState(), featureLevel)
+        || MigrationState.of(next) == MigrationState.NONE
+        || MigrationState.of(next).featureLevel() > featureLevel
         || !DatabaseArguments.exists(next.getDatabases() - 1L)
         || next.getSerializedSize() > MAX_BYTES) {
       return results.invalid(
@@ -41,7 +43,8 @@ final class LiveMigrationRegistry {
       return results.already();
     }
     if (next.getRevision() != current.getRevision() + 1
-        || (next.getId().equals(current.getId()) && !fence().isActive())) {
+        || (next.getId().equals(current.getId()) && !fence().isActive())
+        || (featureLevel >= FeatureLevel.STANDBYS && !MigrationState.permits(current, next))) {
       return results.conflict("another command has started, taken over or ended the migration");
     }
     if (!MigrationFence.of(next).equals(fence())) {
@@ -49,15 +52,6 @@ final class LiveMigrationRegistry {
     }
     current = next;
     return results.applied(index);
-  }
-
-  private static boolean exists(LiveMigration.State state, int featureLevel) {
-    return switch (state) {
-      case STATE_STARTING, STATE_COPYING, STATE_CUT_OVER, STATE_ABANDONED -> true;
-      case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT, STATE_RESUMED ->
-          featureLevel >= FeatureLevel.LEAVING;
-      case STATE_UNSPECIFIED, UNRECOGNIZED -> false;
-    };
   }
 
   MigrationFence fence() {

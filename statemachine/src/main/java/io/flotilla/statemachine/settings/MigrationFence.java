@@ -1,6 +1,7 @@
 package io.flotilla.statemachine.settings;
 
 import io.flotilla.proto.metadata.LiveMigration;
+import io.flotilla.proto.migration.MigrationState;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandFlag;
 import io.flotilla.statemachine.command.DatabaseArguments;
@@ -49,12 +50,10 @@ public record MigrationFence(int run, int databases, boolean left) {
   }
 
   public static MigrationFence of(LiveMigration migration) {
-    return switch (migration.getState()) {
-      case STATE_STARTING, STATE_COPYING ->
-          new MigrationFence(migration.getRun(), migration.getDatabases());
-      case STATE_LEAVING, STATE_PROMOTING, STATE_LEFT ->
-          new MigrationFence(migration.getRun(), migration.getDatabases(), true);
-      case STATE_CUT_OVER, STATE_ABANDONED, STATE_RESUMED, STATE_UNSPECIFIED, UNRECOGNIZED -> NONE;
+    return switch (MigrationState.of(migration).writer()) {
+      case MIGRATION -> new MigrationFence(migration.getRun(), migration.getDatabases());
+      case NOBODY -> new MigrationFence(migration.getRun(), migration.getDatabases(), true);
+      case CLIENTS -> NONE;
     };
   }
 

@@ -122,6 +122,18 @@ final class LiveMigrationRegistryTest {
   }
 
   @Test
+  void level7EnforcesTheTableOfStates() {
+    apply(Clusters.formPlain(7));
+    put(copying(1));
+
+    assertThat(put(copying(2).setState(State.STATE_RESUMED))).isInstanceOf(Conflict.class);
+    assertThat(put(copying(2).setId("cut-over").setState(State.STATE_LEFT)))
+        .isInstanceOf(Conflict.class);
+    assertThat(put(copying(2).setState(State.STATE_TAKEN_OVER))).isInstanceOf(Applied.class);
+    assertThat(loadLibrary(0)).isInstanceOf(Applied.class);
+  }
+
+  @Test
   void nothingIsRecordedBelowLevel4() {
     apply(Clusters.formPlain(3));
 
