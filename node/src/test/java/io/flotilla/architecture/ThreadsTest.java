@@ -59,7 +59,6 @@ final class ThreadsTest {
       Map.ofEntries(
           entry("WorkQueue", "its own limit"),
           entry("SystemRuntime", "one for each request that holds CoordinatorMemory"),
-          entry("NettyConnection", "one for each huge argument that the memory pool has admitted"),
           entry("IndexerThreads", "a few; at most one step for each index"),
           entry("IndexResources", "a few; less than one task for each segment"),
           entry("StorageUsage", "one survey at a time"),

@@ -55,8 +55,8 @@ public final class ProcedureSearch {
   /** Returns the procedures that succeeded, or throws an {@link AssertionError} with the steps. */
   public static List<Procedure> run(long seed, Factory factory) throws IOException {
     SplittableRandom random = new SplittableRandom(seed);
-    Configuration configuration =
-        Configuration.values()[random.nextInt(Configuration.values().length)];
+    List<Configuration> all = List.of(Configuration.values());
+    Configuration configuration = all.get(random.nextInt(all.size()));
     boolean appendOnly = random.nextBoolean();
     try (Deployment deployment = factory.start(configuration, appendOnly)) {
       ProcedureSearch search = new ProcedureSearch(random, configuration, deployment);
