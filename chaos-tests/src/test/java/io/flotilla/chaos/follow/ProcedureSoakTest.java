@@ -35,6 +35,6 @@ final class ProcedureSoakTest {
             + ProcedureSearch.run(
                 TestSeed.get() % 1_000_000 * 1_000 + number,
                 (configuration, appendOnly) ->
-                    new ProcessDeployment(directory, configuration, appendOnly)));
+                    new ProcessDeployment(directory, configuration, appendOnly, number % 3 == 0)));
   }
 }

@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
 import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
@@ -41,10 +42,13 @@ final class ProcessDeployment implements Deployment {
   private final Relay toRedis;
   private ProcessCluster cluster = ProcessCluster.startStable(1, "--plain");
   private boolean isReachable = true;
+  private @Nullable Sentinel sentinel;
   private String operatorsFile;
   private Path workingDirectory;
 
-  ProcessDeployment(Path directory, Configuration configuration, boolean appendOnly)
+  /** With a Sentinel, the operator removes it when a command says so. */
+  ProcessDeployment(
+      Path directory, Configuration configuration, boolean appendOnly, boolean hasSentinel)
       throws IOException {
     this.directory = directory;
     this.workingDirectory = directory;
@@ -54,6 +58,9 @@ final class ProcessDeployment implements Deployment {
     this.file = Files.writeString(directory.resolve("redis.conf"), operatorsFile);
     this.redis = new Source(file, List.of("--appendonly", appendOnly ? "yes" : "no"));
     this.toRedis = new Relay(redis);
+    if (hasSentinel && configuration != Configuration.PLAIN_REPLICA) {
+      sentinel = new Sentinel(directory, redis);
+    }
   }
 
   private int plainPort() {
@@ -88,13 +95,26 @@ final class ProcessDeployment implements Deployment {
             .pollInSameThread()
             .pollInterval(Duration.ofMillis(20))
             .until(() -> {
-              // CLIENT PAUSE can block a write for as long as a request is held.
               application.run();
               return !running.process().isAlive() || holder.isHolding();
             });
       }
       holder.dropHeld();
+      if (sentinel != null && Files.readString(log).contains("SENTINEL REMOVE")) {
+        removeSentinel();
+      }
+      boolean promoted =
+          process.exitValue() == 0
+              && List.of(Procedure.LEAVE, Procedure.TAKE_OVER).contains(command.procedure());
+      assertThat(promoted && sentinel != null).as("promoted under a Sentinel").isFalse();
       return process.exitValue() == 0;
+    }
+  }
+
+  private void removeSentinel() {
+    if (sentinel != null) {
+      sentinel.close();
+      sentinel = null;
     }
   }
 
@@ -182,6 +202,9 @@ final class ProcessDeployment implements Deployment {
     }
     var unused = keys(Side.REDIS); // It cannot save while it loads.
     redis.restart();
+    if (sentinel != null) {
+      redis.await("CLIENT LIST TYPE pubsub", "name=sentinel-");
+    }
   }
 
   @Override
@@ -210,6 +233,7 @@ final class ProcessDeployment implements Deployment {
 
   @Override
   public void close() throws IOException {
+    removeSentinel();
     toRedis.close();
     redis.close();
     plain.close();
