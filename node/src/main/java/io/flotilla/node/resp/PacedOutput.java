@@ -8,6 +8,7 @@ import io.netty.channel.Channel;
 import io.netty.channel.ChannelOutboundBuffer;
 import java.util.ArrayDeque;
 import java.util.Queue;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Ordered queue of a connection's unsent replies.
@@ -39,13 +40,15 @@ final class PacedOutput {
   }
 
   private static final class Large implements Waiting {
-    final ReplyCursor cursor;
+    final Reply reply;
+    final Protocol protocol;
     final ReplyMemoryLimit.Held held;
     long unsentBytes;
     long shareBytes;
 
-    Large(ReplyCursor cursor, ReplyMemoryLimit.Held held) {
-      this.cursor = cursor;
+    Large(Reply reply, Protocol protocol, ReplyMemoryLimit.Held held) {
+      this.reply = reply;
+      this.protocol = protocol;
       this.held = held;
       this.unsentBytes = held.length();
     }
@@ -58,6 +61,9 @@ final class PacedOutput {
   private final ReplyEncoder smallReplies;
   private final ReplyEncoder chunkEncoder;
   private final Queue<Waiting> waiting = new ArrayDeque<>(0);
+
+  /** The position in the first queued reply, once its encoding has begun. */
+  private @Nullable ReplyCursor cursor;
 
   // Totals over the queue.
   private long encodedBytes;
@@ -111,7 +117,7 @@ final class PacedOutput {
   void write(Reply reply, Protocol protocol) {
     if (isLarge(reply)) {
       smallReplies.finish();
-      Large large = new Large(new ReplyCursor(reply, protocol), memory.hold(reply));
+      Large large = new Large(reply, protocol, memory.hold(reply));
       waiting.add(large);
       largeUnsentBytes += large.unsentBytes;
       updateShare(large);
@@ -212,7 +218,9 @@ final class PacedOutput {
   /** Encodes more of the first queued reply, and returns the number of bytes encoded. */
   private long advance(Large large, long remaining) {
     long start = chunkEncoder.position();
-    boolean complete = large.cursor.advance(chunkEncoder, remaining);
+    ReplyCursor position = cursor == null ? new ReplyCursor(large.reply, large.protocol) : cursor;
+    boolean complete = position.advance(chunkEncoder, remaining);
+    cursor = complete ? null : position;
     long length = chunkEncoder.position() - start;
     long counted = complete ? large.unsentBytes : Math.min(length, large.unsentBytes);
     large.unsentBytes -= counted;
@@ -275,6 +283,7 @@ final class PacedOutput {
         case Large large -> memory.release(large.held);
       }
     }
+    cursor = null;
     encodedBytes = 0;
     largeUnsentBytes = 0;
     largeShareBytes = 0;

@@ -47,6 +47,9 @@ public final class ReplyMemoryLimit {
 
   private static final int MAX_REPEATED_STRINGS = 1 << 14;
 
+  /** A large reply's entry in one connection's queue, which sharing the reply does not save. */
+  static final int HOLDER_BYTES = 64;
+
   static final int MIN_CHUNK_BYTES = 4 << 10;
   private static final int MAX_CHUNK_BYTES = 256 << 10;
 
@@ -187,6 +190,7 @@ public final class ReplyMemoryLimit {
 
   /** Counts a reply until {@link #release}. */
   Held hold(Reply reply) {
+    written.add(HOLDER_BYTES);
     Held known = holdAgain(reply);
     if (known != null) {
       return known;
@@ -234,8 +238,13 @@ public final class ReplyMemoryLimit {
     return first;
   }
 
+  void release(Held reply) {
+    written.add(-HOLDER_BYTES);
+    removeHolder(reply);
+  }
+
   @SuppressWarnings("NonAtomicVolatileUpdate") // written under the lock
-  synchronized void release(Held reply) {
+  private synchronized void removeHolder(Held reply) {
     if (--reply.holders == 0) {
       held.remove(reply.content);
       heldBytes -= reply.bytes;
@@ -244,7 +253,7 @@ public final class ReplyMemoryLimit {
         largest = null;
         largestBytes = 0;
       }
-      reply.strings.forEach(this::release);
+      reply.strings.forEach(this::removeHolder);
     }
   }
 

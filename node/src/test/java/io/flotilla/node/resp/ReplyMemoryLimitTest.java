@@ -12,6 +12,7 @@ import java.lang.management.ManagementFactory;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -30,6 +31,19 @@ final class ReplyMemoryLimitTest {
 
     memory.release(first);
     memory.release(second);
+    assertThat(pool.reservedBytes()).isZero();
+  }
+
+  @Test
+  void sharedMessageIsChargedForEveryQueueThatItWaitsIn() {
+    MemoryPool pool = new MemoryPool(1 << 30);
+    ReplyMemoryLimit memory = new ReplyMemoryLimit(pool);
+    Reply message = Reply.bulk(new byte[2000]);
+
+    List<ReplyMemoryLimit.Held> queues =
+        Stream.generate(() -> memory.hold(message)).limit(10_000).toList();
+    assertThat(pool.reservedBytes()).isGreaterThan(10_000L * ReplyMemoryLimit.HOLDER_BYTES);
+    queues.forEach(memory::release);
     assertThat(pool.reservedBytes()).isZero();
   }
 
