@@ -14,8 +14,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
 /**
- * Runs the {@link ProcedureSearch} with real processes. FLOTILLA_REDIS_SERVER selects Redis or
- * Valkey, and {@code -Dprocedures.first} the first sequence.
+ * Runs the {@link ProcedureSearch} with real processes. Every fourth peer is a cluster.
+ * FLOTILLA_REDIS_SERVER selects Redis or Valkey for the others, and {@code -Dprocedures.first} the
+ * first sequence.
  */
 @Tag("soak")
 final class ProcedureSoakTest {
@@ -35,6 +36,9 @@ final class ProcedureSoakTest {
             + ProcedureSearch.run(
                 TestSeed.get() % 1_000_000 * 1_000 + number,
                 (configuration, appendOnly) ->
-                    new ProcessDeployment(directory, configuration, appendOnly, number % 3 == 0)));
+                    number % 4 == 0
+                        ? new ClusterPairDeployment(directory)
+                        : new RedisDeployment(
+                            directory, configuration, appendOnly, number % 3 == 0)));
   }
 }

@@ -14,135 +14,69 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.concurrent.Callable;
 import org.awaitility.Awaitility;
-import org.jspecify.annotations.Nullable;
 import redis.clients.jedis.exceptions.JedisDataException;
 
 /**
- * A one-node cluster and a Redis server. Relays give the cluster fixed addresses, and hold the
- * request at which a command is killed.
+ * A one-node cluster, whose peer a subclass supplies. Relays give the servers fixed addresses, and
+ * hold the request at which a command is killed.
  */
-final class ProcessDeployment implements Deployment {
-  /** Parts of the requests to Redis that change it, or that follow a change. */
-  private static final List<String> REDIS_STEPS =
-      List.of("REPLICAOF", "UNPAUSE", "REWRITE", "$10\r\n10000", "SETRANGE", "replica-announce-ip");
-
+abstract class ProcessDeployment implements Deployment {
   /** The states of a serialized LiveMigration, with the tag of its next field. */
-  private static final List<String> CLUSTER_STEPS =
+  private static final List<String> ADMIN_STEPS =
       List.of("\030\002%", "\030\003%", "\030\005%", "\030\006%", "\030\007%", "\030\010%");
 
-  /** Redis asks every second, and a file of this size follows at once. */
-  private static final Duration SYNCHRONIZATION = Duration.ofMillis(1500);
+  final Path directory;
+  ProcessCluster cluster = startCluster();
+  final Relay toCluster = new Relay(plainPort(cluster));
+  boolean isReachable = true;
+  private int outages;
 
-  private final Path directory;
-  private final Path file;
-  private final boolean canRewrite;
-  private final Relay plain;
-  private final Source redis;
-  private final Relay toRedis;
-  private ProcessCluster cluster = ProcessCluster.startStable(1, "--plain");
-  private boolean isReachable = true;
-  private @Nullable Sentinel sentinel;
-  private String operatorsFile;
-  private Path workingDirectory;
-
-  /** With a Sentinel, the operator removes it when a command says so. */
-  ProcessDeployment(
-      Path directory, Configuration configuration, boolean appendOnly, boolean hasSentinel)
-      throws IOException {
+  ProcessDeployment(Path directory) throws IOException {
     this.directory = directory;
-    this.workingDirectory = directory;
-    this.canRewrite = configuration == Configuration.WRITABLE;
-    this.plain = new Relay(plainPort());
-    this.operatorsFile = configuration == Configuration.PLAIN_REPLICA ? replicaOf() : "";
-    this.file = Files.writeString(directory.resolve("redis.conf"), operatorsFile);
-    this.redis = new Source(file, List.of("--appendonly", appendOnly ? "yes" : "no"));
-    this.toRedis = new Relay(redis);
-    if (hasSentinel && configuration != Configuration.PLAIN_REPLICA) {
-      sentinel = new Sentinel(directory, redis);
-    }
   }
 
-  private int plainPort() {
+  static ProcessCluster startCluster() {
+    return ProcessCluster.startStable(1, "--plain");
+  }
+
+  static int plainPort(ProcessCluster cluster) {
     return cluster.client(0).getPort() + TestPorts.PLAIN_OFFSET;
   }
 
-  private String replicaOf() {
-    return "replicaof 127.0.0.1 " + plain.port() + "\n";
-  }
+  abstract int peerPort();
 
-  @Override
-  public boolean run(Command command, Runnable application) throws IOException {
-    if (!command.keepsCheckpoint()) {
-      workingDirectory = Files.createTempDirectory(directory, "run");
-    }
+  FollowProcess start(Path workingDirectory, String line) throws IOException {
     Path log = Files.createTempFile(directory, "command", ".log");
-    try (Relay admin = new Relay(cluster.adminPort(0))) {
-      boolean killsAtRedis = command.killAt() % 2 == 0;
-      Relay holder = killsAtRedis ? toRedis : admin;
-      if (command.killAt() >= 0) {
-        List<String> steps = killsAtRedis ? REDIS_STEPS : CLUSTER_STEPS;
-        String step = steps.get(command.killAt() / 2 % steps.size());
-        holder.hold(step, step);
-      }
-      if (!isReachable) {
-        admin.cut();
-      }
-      Process process =
-          Launcher.start(workingDirectory, log, Map.of(), arguments(command, admin.port()));
-      try (FollowProcess running = new FollowProcess(process, log)) {
-        Awaitility.await()
-            .pollInSameThread()
-            .pollInterval(Duration.ofMillis(20))
-            .until(() -> {
-              application.run();
-              return !running.process().isAlive() || holder.isHolding();
-            });
-      }
-      holder.dropHeld();
-      if (sentinel != null && Files.readString(log).contains("SENTINEL REMOVE")) {
-        removeSentinel();
-      }
-      boolean promoted =
-          process.exitValue() == 0
-              && List.of(Procedure.LEAVE, Procedure.TAKE_OVER).contains(command.procedure());
-      assertThat(promoted && sentinel != null).as("promoted under a Sentinel").isFalse();
-      return process.exitValue() == 0;
-    }
+    return new FollowProcess(
+        Launcher.start(workingDirectory, log, Map.of(), line.split(" +", -1)), log);
   }
 
-  private void removeSentinel() {
-    if (sentinel != null) {
-      sentinel.close();
-      sentinel = null;
+  /** Prepares the command's kill, at a request to either relay. Returns that relay. */
+  static Relay hold(Command command, Relay admin, Relay data, List<String> dataSteps) {
+    boolean killsAtData = command.killAt() % 2 == 0;
+    Relay holder = killsAtData ? data : admin;
+    if (command.killAt() >= 0) {
+      List<String> steps = killsAtData ? dataSteps : ADMIN_STEPS;
+      String step = steps.get(command.killAt() / 2 % steps.size());
+      holder.hold(step, step);
     }
+    return holder;
   }
 
-  private String[] arguments(Command command, int adminPort) {
-    String leave = "leave " + toRedis.url() + " --max-pause=5m --master=127.0.0.1:" + plain.port();
-    String consent =
-        command.procedure() == Procedure.TAKE_OVER ? " --accept=writable-cluster" : " --replace";
-    String line =
-        switch (command.procedure()) {
-          case CUT_OVER -> "follow " + toRedis.url() + " --cut-over --max-pause=5m";
-          case ABANDON -> "migration abandon";
-          case STANDBY -> leave + " --standby";
-          case UNDO -> leave + " --undo";
-          case LEAVE -> leave;
-          case TAKE_OVER -> leave + " --take-over";
-        };
-    return (line
-            + (command.replace() ? consent : "")
-            + (command.replacedMigration().isEmpty()
-                ? ""
-                : " --replace-migration=" + command.replacedMigration())
-            + " --endpoint=127.0.0.1:"
-            + adminPort)
-        .split(" ", -1);
+  static void runUntil(Runnable application, Callable<Boolean> condition) {
+    Awaitility.await()
+        .pollInSameThread()
+        .pollInterval(Duration.ofMillis(20))
+        .until(() -> {
+          application.run();
+          return condition.call();
+        });
   }
 
   private Client client(Side side) {
-    return new Client(side == Side.REDIS ? redis.port : plainPort());
+    return new Client(side == Side.PEER ? peerPort() : plainPort(cluster));
   }
 
   private boolean accepts(Side side, String command, String... more) {
@@ -188,55 +122,37 @@ final class ProcessDeployment implements Deployment {
     return cluster.status().getMigration().getState();
   }
 
-  @Override
-  public void letReplicaConnect() {
-    if (redis.call("INFO replication").contains("master_link_status:down")) {
-      Awaitility.await().pollDelay(SYNCHRONIZATION).until(() -> true);
-    }
-  }
-
-  @Override
-  public void restartRedis() throws IOException {
-    if (!canRewrite) {
-      Files.writeString(file, operatorsFile);
-    }
-    var unused = keys(Side.REDIS); // It cannot save while it loads.
-    redis.restart();
-    if (sentinel != null) {
-      redis.await("CLIENT LIST TYPE pubsub", "name=sentinel-");
-    }
-  }
-
-  @Override
-  public void configureStandby() {
-    operatorsFile = replicaOf() + "replica-announce-ip flotilla-standby\n";
-  }
-
+  /** Outages are crashes and partitions in turn. */
   @Override
   public void setClusterReachable(boolean reachable) throws IOException {
     isReachable = reachable;
+    boolean isCrash = outages % 2 == 0;
     if (reachable) {
-      plain.heal();
+      outages++;
+      if (isCrash) {
+        cluster.up();
+      }
+      toCluster.heal();
     } else {
-      plain.cut();
+      toCluster.cut();
+      if (isCrash) {
+        cluster.kill(0);
+      }
     }
   }
 
   @Override
   public void replaceCluster() throws IOException {
-    plain.cut();
+    toCluster.cut();
     cluster.close();
-    cluster = ProcessCluster.startStable(1, "--plain");
-    plain.redirect(plainPort());
-    plain.heal();
+    cluster = startCluster();
+    toCluster.redirect(plainPort(cluster));
+    toCluster.heal();
   }
 
   @Override
   public void close() throws IOException {
-    removeSentinel();
-    toRedis.close();
-    redis.close();
-    plain.close();
+    toCluster.close();
     cluster.close();
   }
 }

@@ -199,23 +199,23 @@ final class ModelDeployment implements Deployment {
 
   @Override
   public boolean write(Side side, String key) {
-    if (!isWritable(side) || (side == Side.REDIS && state.isPaused)) {
+    if (!isWritable(side) || (side == Side.PEER && state.isPaused)) {
       return false;
     }
-    state.offset += side == Side.REDIS && state.hasBacklog ? 1 : 0;
-    return (side == Side.REDIS ? state.redisKeys : state.clusterKeys).add(key);
+    state.offset += side == Side.PEER && state.hasBacklog ? 1 : 0;
+    return (side == Side.PEER ? state.redisKeys : state.clusterKeys).add(key);
   }
 
   @Override
   public boolean isWritable(Side side) {
-    return side == Side.REDIS
+    return side == Side.PEER
         ? redis.isWritable()
         : MigrationState.of(state.migration).writer() == MigrationState.Writer.CLIENTS;
   }
 
   @Override
   public Set<String> keys(Side side) {
-    return new TreeSet<>(side == Side.REDIS ? state.redisKeys : state.clusterKeys);
+    return new TreeSet<>(side == Side.PEER ? state.redisKeys : state.clusterKeys);
   }
 
   @Override
@@ -234,7 +234,7 @@ final class ModelDeployment implements Deployment {
   }
 
   @Override
-  public void restartRedis() {
+  public void restartPeer() {
     redis.restart();
   }
 

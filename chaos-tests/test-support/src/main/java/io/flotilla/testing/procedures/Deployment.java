@@ -3,15 +3,18 @@ package io.flotilla.testing.procedures;
 import java.io.IOException;
 import java.util.Set;
 
-/** A cluster and a Redis server, between which an operator moves an application. */
+/**
+ * A cluster and its peer, a Redis server or a cluster, between which an operator moves an
+ * application.
+ */
 public interface Deployment extends AutoCloseable {
   /** One of the two servers. */
   enum Side {
     CLUSTER,
-    REDIS;
+    PEER;
 
     Side other() {
-      return this == CLUSTER ? REDIS : CLUSTER;
+      return this == CLUSTER ? PEER : CLUSTER;
     }
   }
 
@@ -31,8 +34,8 @@ public interface Deployment extends AutoCloseable {
     ABANDON(Side.CLUSTER),
     STANDBY(Side.CLUSTER),
     UNDO(Side.CLUSTER),
-    LEAVE(Side.REDIS),
-    TAKE_OVER(Side.REDIS);
+    LEAVE(Side.PEER),
+    TAKE_OVER(Side.PEER);
 
     final Side winner;
 
@@ -73,10 +76,10 @@ public interface Deployment extends AutoCloseable {
   String migrationState();
 
   /** Gives a replica time to ask for a full synchronization. */
-  void letReplicaConnect();
+  void letReplicaConnect() throws IOException;
 
-  /** Saves the data first. */
-  void restartRedis() throws IOException;
+  /** Loses no data. */
+  void restartPeer() throws IOException;
 
   /** Adds the two lines that {@code leave --standby} asks for to a read-only configuration. */
   void configureStandby() throws IOException;

@@ -48,8 +48,8 @@ public final class ProcedureSearch {
     this.random = random;
     this.configuration = configuration;
     this.deployment = deployment;
-    boolean startsAtRedis = configuration != Configuration.PLAIN_REPLICA && random.nextBoolean();
-    this.clients = startsAtRedis ? Side.REDIS : Side.CLUSTER;
+    boolean startsAtPeer = configuration != Configuration.PLAIN_REPLICA && random.nextBoolean();
+    this.clients = startsAtPeer ? Side.PEER : Side.CLUSTER;
   }
 
   /** Returns the procedures that succeeded, or throws an {@link AssertionError} with the steps. */
@@ -94,13 +94,13 @@ public final class ProcedureSearch {
       case 5, 6 -> run(Procedure.UNDO);
       case 7, 8 -> run(Procedure.STANDBY);
       case 9, 10 -> {
-        history.add("Redis restarts");
-        deployment.restartRedis();
+        history.add("the peer restarts");
+        deployment.restartPeer();
       }
       case 11, 12, 13 -> outage(/* takesOver= */ kind > 11);
       case 14 -> {
         history.add("the cluster is lost, and an empty one is formed");
-        Set<String> survivors = deployment.keys(Side.REDIS);
+        Set<String> survivors = deployment.keys(Side.PEER);
         acknowledged.retainAll(survivors);
         leftBehind.addAll(survivors);
         deployment.replaceCluster();
@@ -114,8 +114,8 @@ public final class ProcedureSearch {
     deployment.setClusterReachable(false);
     Command command = draw(Procedure.TAKE_OVER, "");
     if (random.nextBoolean()) {
-      history.add("Redis restarts");
-      deployment.restartRedis();
+      history.add("the peer restarts");
+      deployment.restartPeer();
     }
     boolean succeeded = takesOver && deployment.run(command, () -> {});
     deployment.setClusterReachable(true);
@@ -150,7 +150,7 @@ public final class ProcedureSearch {
           case ABANDON, TAKE_OVER -> false;
         };
     if (consents) {
-      Side erased = procedure == Procedure.CUT_OVER ? Side.CLUSTER : Side.REDIS;
+      Side erased = procedure == Procedure.CUT_OVER ? Side.CLUSTER : Side.PEER;
       acknowledged.retainAll(deployment.keys(erased.other()));
       givenUp.add(erased);
     }
@@ -187,7 +187,7 @@ public final class ProcedureSearch {
   private void requireSurvival() {
     Set<String> lost = new TreeSet<>(acknowledged);
     lost.removeAll(deployment.keys(Side.CLUSTER));
-    lost.removeAll(deployment.keys(Side.REDIS));
+    lost.removeAll(deployment.keys(Side.PEER));
     require(lost.isEmpty(), "acknowledged writes are lost: " + lost);
   }
 
