@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.awaitility.Awaitility;
@@ -112,6 +113,13 @@ final class SecondRegionTest extends FollowFixture {
       application.stopAndVerify();
     }
     assertReadOnly(plainPort(east));
+    assertThat(type("### Switch between clusters", 0, west).awaitExit(1))
+        .contains("is complete")
+        .doesNotContain("does not refuse writes");
+    call(plainPort(east), "CONFIG SET min-replicas-to-write 0");
+    assertThat(type("### Switch between clusters", 0, west).awaitExit(1))
+        .contains("the source does not refuse writes");
+    call(plainPort(east), "CONFIG SET min-replicas-to-write 1000012345");
 
     FollowProcess following = type("### Switch between clusters", 1, east);
     following.awaitOutput("Caught up");
@@ -119,6 +127,7 @@ final class SecondRegionTest extends FollowFixture {
     Instant written = Instant.now();
     awaitCopiedUntilNow(east);
     toWest.cut();
+    String consentForTheCopy = "--replace-migration=" + migrationId();
     Matcher point = POINT.matcher(type("### Take over with a cluster", 0, east).awaitExit(0));
     assertThat(point.find()).isTrue();
     assertThat(Instant.parse(point.group(1))).isBetween(written.minusMillis(1), Instant.now());
@@ -126,7 +135,8 @@ final class SecondRegionTest extends FollowFixture {
 
     toWest.heal();
     assertThat(following.awaitExit(11)).contains("has taken over");
-    assertThat(follow(toWest.url(), "--keep-databases", "--replace").awaitExit(1))
+    assertThat(
+            follow(toWest.url(), "--keep-databases", "--replace", consentForTheCopy).awaitExit(1))
         .contains("has taken over");
     assertThat(inFlotilla("MGET before-outage after-takeover")).isEqualTo("[kept, kept]");
   }
@@ -160,6 +170,69 @@ final class SecondRegionTest extends FollowFixture {
     distant("west:6380", plainPort(cluster()));
     type("### Take over with a cluster", 1, empty).awaitOutput("Caught up");
     assertThat(call(plainPort(empty), "KEYS *")).isEqualTo("[order]");
+  }
+
+  @Test
+  void statedPointPrecedesTheUseOfADatabaseThatIsNotCopied() throws IOException {
+    Source source = source();
+    source.call("SET order paid");
+    FollowProcess following = follow(source.url());
+    following.awaitOutput("Caught up");
+    awaitCopiedUntilNow(cluster());
+
+    source.call("EVAL", "redis.call('select', 1) redis.call('set', 'job', 'queued')", "0");
+    Instant written = Instant.now();
+    following.awaitOutput("databases [1], which are not copied");
+
+    Matcher point = POINT.matcher(cli(0, "migration", "take-over"));
+    assertThat(point.find()).isTrue();
+    assertThat(Instant.parse(point.group(1))).isBeforeOrEqualTo(written);
+  }
+
+  @Test
+  void cutOverNoticesDeletionsAtAnotherNodeOfTheSource() throws IOException {
+    ProcessCluster east = closeLater(ProcessCluster.startStable(2, "--plain", "--replicas", "1"));
+    int otherPort = east.client(1).getPort() + TestPorts.PLAIN_OFFSET;
+    try (Client client = new Client(otherPort)) {
+      client.call("EVAL", "for i = 1, 5000 do redis.call('hset', KEYS[1], i, i) end", "1", "hash");
+    }
+    AtomicInteger field = new AtomicInteger();
+    Relay relay = closeLater(new Relay(plainPort(east)));
+    relay.beforeEachInfo(() -> call(otherPort, "HDEL hash " + field.incrementAndGet()));
+    String consent = "--replace-migration=" + migrationId();
+
+    assertThat(cutOver(relay.url(), "--writes-stopped", consent).awaitExit(11))
+        .contains("keys or fields were deleted");
+
+    relay.beforeEachInfo(() -> {});
+    cutOver(relay.url(), "--writes-stopped").awaitExit(0);
+    assertThat(inFlotilla("HLEN hash")).isEqualTo(call(otherPort, "HLEN hash"));
+  }
+
+  @Test
+  void wayBackFromATakeoverLosesNothingOutOfOrder() throws IOException {
+    Relay toEast = distant("east:6380", plainPort(cluster()));
+    Source redis = source();
+    distant("west-redis:6379", redis.port);
+    inFlotilla("SET order paid");
+    type("### Set up Redis", 0, cluster()).awaitExit(0);
+    toEast.cut();
+    cluster().down();
+    try {
+      type("### Take over with Redis", 0, cluster()).awaitExit(0);
+    } finally {
+      cluster().up();
+    }
+    toEast.heal();
+    redis.call("SET after-takeover kept");
+
+    assertThat(type("### Switch to Redis", 2, cluster()).awaitExit(1)).contains("only current");
+    type("### Switch to Redis", 1, cluster()).awaitExit(0);
+    assertThat(type("### Take over with Redis", 0, cluster()).awaitExit(1)).contains("newer data");
+    assertReadOnly(redis.port);
+    type("### Switch to Redis", 2, cluster()).awaitExit(0);
+
+    assertThat(inFlotilla("MGET order after-takeover")).isEqualTo("[paid, kept]");
   }
 
   @Test

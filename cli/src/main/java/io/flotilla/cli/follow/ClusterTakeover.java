@@ -39,6 +39,8 @@ public final class ClusterTakeover {
               "source-reachable",
               "The source still responds. To switch without a loss, run `flotilla follow "
                   + latest.getSource()
+                  + " "
+                  + latest.getDatabaseOptions()
                   + " --cut-over`. To take over anyway, stop `flotilla follow` first.");
         }
         if (!observing.exceeds(OBSERVATION)) {

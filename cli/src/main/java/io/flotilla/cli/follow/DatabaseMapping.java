@@ -52,11 +52,15 @@ public record DatabaseMapping(List<Long> selected, boolean mergeAll, boolean kee
         .sum();
   }
 
+  /** Returns those of these databases that are left behind without the user's consent. */
+  List<Integer> missed(List<Integer> databases) {
+    return databases.stream().filter(database -> selected.isEmpty() && !copies(database)).toList();
+  }
+
   /** Throws if the source has keys that would be left behind without the user's consent. */
   void requireComplete(RedisSource source) {
-    List<Integer> missed =
-        source.databases().stream().filter(database -> target(database) == NOT_COPIED).toList();
-    if (selected.isEmpty() && !missed.isEmpty()) {
+    List<Integer> missed = missed(source.databases());
+    if (!missed.isEmpty()) {
       throw new CliException(
           ExitCode.REFUSED,
           "other-databases",

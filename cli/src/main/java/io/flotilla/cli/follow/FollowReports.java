@@ -105,7 +105,7 @@ public final class FollowReports {
                 ? "\nTo go back later, run `flotilla leave " + report.getSource() + " --replace`.\n"
                 : "\nTo make the source this cluster's standby, run `flotilla follow` there with --replace-migration "
                     + report.getSourceMigrationId()
-                    + ".\n")
+                    + ", and with --keep-databases if this command had it.\n")
         .toString();
   }
 

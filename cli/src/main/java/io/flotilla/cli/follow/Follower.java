@@ -72,6 +72,7 @@ final class Follower implements AutoCloseable {
   private final CopyPoint point;
   private final String migrationId;
   private List<String> checkedSourceIds = List.of();
+  private List<Integer> missedDatabases = List.of();
 
   /** Pending large keys that wait for their cool-down. */
   private Set<KeyName> postponed;
@@ -154,8 +155,11 @@ final class Follower implements AutoCloseable {
   /** Starts to watch the streams for the writes of clients. */
   WriteWatch watchWrites(boolean sharedServer) throws IOException {
     refresh();
-    roundsCompareFirst = sharedServer;
-    return new StreamWriteWatch(source, links, copier, options.databases(), sharedServer);
+    // A Flotilla node counts only the calls of its own clients.
+    boolean countsAllCalls = !options.writesStopped() || !source.masters().getFirst().isFlotilla();
+    roundsCompareFirst = sharedServer || !countsAllCalls;
+    return new StreamWriteWatch(
+        source, links, copier, options.databases(), roundsCompareFirst, countsAllCalls);
   }
 
   /** Runs a round, and a part of the scan if there is one. */
@@ -367,9 +371,22 @@ final class Follower implements AutoCloseable {
     if (complete) {
       lag = started;
     }
-    if (complete && hasAllChanges) {
+    if (complete && hasAllChanges && copiesAllDatabases()) {
       point.roundCompleted(startMillis, postponed);
     }
+  }
+
+  /** The source can start to use a database after the checks. */
+  private boolean copiesAllDatabases() {
+    List<Integer> missed = options.databases().missed(source.databases());
+    if (!missed.isEmpty() && !missed.equals(missedDatabases)) {
+      progress.event(
+          "Warning: the source now has keys in databases "
+              + missed
+              + ", which are not copied. Start over with --keep-databases, or name the databases.");
+    }
+    missedDatabases = missed;
+    return missed.isEmpty();
   }
 
   /** Flotilla's stream has no changes of indexes. */

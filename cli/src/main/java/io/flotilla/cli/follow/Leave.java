@@ -9,6 +9,7 @@ import io.flotilla.cli.redis.Connector;
 import io.flotilla.cli.redis.RedisConnection;
 import io.flotilla.cli.redis.RedisSource;
 import io.flotilla.cli.redis.ServerInfo;
+import io.flotilla.cli.redis.WriteProbe;
 import io.flotilla.proto.admin.BackupReport;
 import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.RedisReplica;
@@ -17,6 +18,7 @@ import io.flotilla.proto.metadata.LiveMigration;
 import io.flotilla.proto.metadata.LiveMigration.State;
 import io.flotilla.proto.migration.MigrationState;
 import io.flotilla.proto.migration.ReplicaAnnouncement;
+import io.flotilla.proto.migration.ReplicationIds;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.Optional;
@@ -109,6 +111,7 @@ public final class Leave implements AutoCloseable {
             "The cluster has stopped its writes for this target, which may have newer data. To come back with it, first run `flotilla follow %s --cut-over --keep-databases --replace-migration %s`."
                 .formatted(report.getTarget(), latest.getId()));
       }
+      requireNoTakeover(latest);
       check();
       if (report.getBlockersCount() > 0) {
         return report.setState(FollowReports.BLOCKED).build();
@@ -119,6 +122,21 @@ public final class Leave implements AutoCloseable {
       return report.setState(LeaveReports.STANDBY).build();
     } catch (IOException | CliException e) {
       throw failure(e);
+    }
+  }
+
+  /** The way back from a takeover has {@code --replace}, which needs the cut-over before it. */
+  private void requireNoTakeover(LiveMigration latest) throws IOException {
+    ServerInfo server = standby.info();
+    if (server.isMaster()
+        && ReplicationIds.isOfAnyCluster(server.text("master_replid2"))
+        && !Standby.isEmpty(server)
+        && !Standby.hasEarlierState(server, cluster.fullStatus(), latest)
+        && standby.probeWrite().outcome() != WriteProbe.Outcome.REFUSES) {
+      throw refused(
+          "target-took-over",
+          "The target has been promoted and still accepts writes, so it may have the only current data. To keep it, first run `flotilla follow %s --cut-over --keep-databases`. To discard it, first run this command with --undo --replace instead of --standby."
+              .formatted(report.getTarget()));
     }
   }
 

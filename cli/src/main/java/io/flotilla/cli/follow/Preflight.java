@@ -58,7 +58,9 @@ final class Preflight {
           "already-cut-over",
           "The cut-over from "
               + saved.getSource()
-              + " is complete, and following again would overwrite what clients have written to Flotilla since. To start a new migration, "
+              + " is complete, and following again would overwrite what clients have written to Flotilla since."
+              + WriteRefusal.warningIfAbsent(source)
+              + " To start a new migration, "
               + (recorded.exists()
                   ? "pass --replace-migration " + MigrationState.consentId(recorded.latest())
                   : "delete " + checkpoint.path())

@@ -147,6 +147,7 @@ record RecordedMigration(LiveMigration latest, RedisSource source, FollowOptions
                   + " is complete, so Flotilla may have newer data "
                   + data
                   + "."
+                  + (sameUrl ? WriteRefusal.warningIfAbsent(source) : "")
                   + consent);
       case STATE_TAKEN_OVER ->
           refused(

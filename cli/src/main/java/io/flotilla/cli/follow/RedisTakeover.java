@@ -87,7 +87,7 @@ public final class RedisTakeover {
         && !ReplicationIds.isOfAnyCluster(server.text("master_replid2"))) {
       throw refused("no-standby", "The target is no standby, but an empty master.");
     } else if (ReplicationIds.isOfAnyCluster(server.text("master_replid2"))) {
-      standby.liftRefusal();
+      liftRefusalOfCutOver(status);
     } else if (standby.probeWrite().outcome() == WriteProbe.Outcome.REFUSES) {
       throw refused("no-standby", "The target is no standby, but a master that refuses writes.");
     } else {
@@ -98,6 +98,19 @@ public final class RedisTakeover {
       promotion.warn("The cluster that responds at the given endpoints accepts writes too.");
     }
     return report.setState(LeaveReports.TAKEN_OVER).setKeys(standby.info().totalKeys()).build();
+  }
+
+  /** The clients have gone back to a cluster since the earlier takeover. */
+  private void liftRefusalOfCutOver(ClusterStatus status) throws IOException {
+    if (WriteRefusal.isInForce(standby.connection())) {
+      if (isServing(status) && !acceptsWritableCluster) {
+        throw refused(
+            "writable-cluster",
+            "A cut-over has stopped the target's writes, and a cluster responds, which may have newer data. See `flotilla status`. If it is another, empty cluster, add --accept writable-cluster.");
+      }
+      promotion.warn("A cut-over had stopped the target's writes, so it lacks all later ones.");
+      standby.liftRefusal();
+    }
   }
 
   private static boolean isServing(ClusterStatus status) {

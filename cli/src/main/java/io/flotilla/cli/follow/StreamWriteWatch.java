@@ -10,9 +10,10 @@ import java.util.stream.Stream;
 
 /**
  * Detects writes in the replication streams. There, a client's deletion looks like an expiration or
- * eviction, so the masters' statistics decide. Those cover all databases: if others are in use,
- * deletions count as writes only if they remove a key without a TTL, outnumber the server's
- * expirations and evictions, or change more of Flotilla's unexpired data than evictions explain.
+ * eviction, so the masters' statistics decide. Those cover all databases: if others are in use, or
+ * calls go uncounted, deletions count as writes only if they remove a key without a TTL, outnumber
+ * the server's expirations and evictions, or change more of Flotilla's unexpired data than
+ * evictions explain.
  */
 final class StreamWriteWatch implements WriteWatch {
   private static final Duration STREAM_WAIT = Duration.ofSeconds(30);
@@ -21,7 +22,8 @@ final class StreamWriteWatch implements WriteWatch {
   private final ReplicationLinks links;
   private final DatabaseMapping mapping;
   private final List<ServerInfo> start;
-  private final boolean sharedServer;
+  private final boolean callsAreAmbiguous;
+  private final boolean countsAllCalls;
   private final long persistentKeys;
   private final long deletionCalls;
   private final long streamDeletions;
@@ -34,17 +36,19 @@ final class StreamWriteWatch implements WriteWatch {
       ReplicationLinks links,
       KeyCopier copier,
       DatabaseMapping mapping,
-      boolean sharedServer)
+      boolean callsAreAmbiguous,
+      boolean countsAllCalls)
       throws IOException {
     this.source = source;
     this.links = links;
     this.copier = copier;
     this.mapping = mapping;
-    this.sharedServer = sharedServer;
+    this.callsAreAmbiguous = callsAreAmbiguous;
+    this.countsAllCalls = countsAllCalls;
     this.persistentKeys = mapping.sum(source, ServerInfo::persistentKeys);
     this.start = source.masters();
     this.deletionCalls = source.deletionCalls();
-    if (sharedServer && !links.awaitOffsets(STREAM_WAIT)) {
+    if (callsAreAmbiguous && !links.awaitOffsets(STREAM_WAIT)) {
       throw new IOException("the source does not send its replication stream");
     }
     this.streamDeletions = links.deletions();
@@ -61,8 +65,8 @@ final class StreamWriteWatch implements WriteWatch {
       return Optional.of("keys were changed");
     }
     boolean deleted =
-        source.deletionCalls() != deletionCalls
-            && (!sharedServer
+        (!countsAllCalls || source.deletionCalls() != deletionCalls)
+            && (!callsAreAmbiguous
                 || mapping.sum(source, ServerInfo::persistentKeys) < persistentKeys
                 || hasUnexplainedDeletions());
     return deleted ? Optional.of("keys or fields were deleted") : Optional.empty();

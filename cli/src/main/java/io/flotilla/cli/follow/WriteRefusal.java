@@ -92,6 +92,21 @@ final class WriteRefusal {
     }
   }
 
+  /** Returns a sentence for a repeated cut-over, unless every master still has its refusal. */
+  static String warningIfAbsent(RedisSource source) {
+    try {
+      source.refresh();
+      for (ServerInfo master : source.masters()) {
+        if (!isInForce(source.connection(master.address()))) {
+          return " But the source does not refuse writes: if clients use it, it has writes that Flotilla lacks.";
+        }
+      }
+      return "";
+    } catch (IOException | CliException e) {
+      return " Whether the source still refuses writes is unknown.";
+    }
+  }
+
   /** Returns the masters' settings, and checks that this user may change them. */
   static List<OriginalSettings> readSettings(RedisSource source) throws IOException {
     List<OriginalSettings> all = new ArrayList<>();

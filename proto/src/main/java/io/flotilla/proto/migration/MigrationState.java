@@ -96,10 +96,12 @@ public enum MigrationState {
 
   /**
    * The value of {@code --replace-migration} that gives up the cluster's data. The one that was
-   * printed for a read-only cluster must not cover the writes after an undo.
+   * printed for a read-only cluster must not cover the writes that clients have made since.
    */
   public static String consentId(LiveMigration migration) {
-    return migration.getId() + (of(migration) == RESUMED ? "-resumed" : "");
+    MigrationState state = of(migration);
+    boolean hasEnded = state != NONE && state.writer == Writer.CLIENTS;
+    return migration.getId() + (hasEnded ? "-" + state.label : "");
   }
 
   public String label() {

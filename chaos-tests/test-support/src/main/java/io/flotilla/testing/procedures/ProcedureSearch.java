@@ -6,7 +6,9 @@ import io.flotilla.testing.procedures.Deployment.Procedure;
 import io.flotilla.testing.procedures.Deployment.Side;
 import java.io.IOException;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
@@ -37,6 +39,7 @@ public final class ProcedureSearch {
   private final List<String> history = new ArrayList<>();
   private final List<Procedure> successes = new ArrayList<>();
   private final List<String> earlierMigrations = new ArrayList<>(List.of(""));
+  private final Map<String, Boolean> wasWritable = new HashMap<>();
   private final Set<String> acknowledged = new TreeSet<>();
   private final Set<String> leftBehind = new TreeSet<>();
   private final Set<Side> givenUp = new TreeSet<>();
@@ -138,6 +141,11 @@ public final class ProcedureSearch {
 
   private void run(Procedure procedure) throws IOException {
     String migration = deployment.migrationId();
+    boolean isWritable =
+        !List.of("copying", "leaving", "left").contains(deployment.migrationState());
+    require(
+        isWritable == wasWritable.computeIfAbsent(migration, id -> isWritable),
+        "consent to erase the read-only cluster covers later writes: " + migration);
     Command command = draw(procedure, migration);
     boolean consents =
         switch (procedure) {
