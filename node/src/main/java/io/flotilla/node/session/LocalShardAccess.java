@@ -387,7 +387,6 @@ final class LocalShardAccess extends ShardAccess {
    */
   @Override
   void tick() {
-    parked.removeCompleted();
     strands
         .values()
         .removeIf(open -> !open.shard().equals(context.shards().local(open.shard().group())));

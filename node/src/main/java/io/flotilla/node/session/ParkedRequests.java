@@ -13,7 +13,6 @@ import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
-import java.util.IdentityHashMap;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -73,11 +72,6 @@ final class ParkedRequests {
   private final LocalShardAccess shards;
   private List<Parked> waiting = new ArrayList<>();
 
-  /**
-   * Time of the first rejection of each request that is parked, or was parked and has no reply yet.
-   */
-  private final IdentityHashMap<ShardRequest, Long> firstRejected = new IdentityHashMap<>();
-
   private @Nullable RouteTable awaited;
   private boolean recheckPosted;
   private boolean timerArmed;
@@ -102,24 +96,25 @@ final class ParkedRequests {
     Reply known =
         awaitsReplica(request, failure) ? null : immediateReply(request, context.router().table());
     if (known != null) {
-      complete(request, known);
+      request.complete(known);
       return;
     }
     if (session.isClosed()) {
-      complete(request, otherwise);
+      request.complete(otherwise);
       return;
     }
     if (!shardOf(request, context.router().table()).id().equals(request.shard.id())) {
-      firstRejected.remove(request);
+      request.firstRejectedNanos = null;
     }
-    Long first = firstRejected.putIfAbsent(request, now);
+    Long first = request.firstRejectedNanos;
     if (first == null) {
+      request.firstRejectedNanos = now;
       context.counters().parked.increment();
     }
     boolean timedOut = now - (first == null ? now : first) >= context.settings().parkNanos();
     if (timedOut || context.parked().get() >= MAX_PARKED) {
       context.counters().leaderWaitTimeouts.increment();
-      complete(request, otherwise);
+      request.complete(otherwise);
       return;
     }
     context.parked().incrementAndGet();
@@ -131,11 +126,6 @@ final class ParkedRequests {
       recheckPosted = true;
       session.scheduleRecheck();
     }
-  }
-
-  private void complete(ShardRequest request, Reply reply) {
-    firstRejected.remove(request);
-    request.complete(reply);
   }
 
   /**
@@ -173,7 +163,6 @@ final class ParkedRequests {
   /** Rechecks each parked request: the routes may have changed, or it may have timed out. */
   void recheck() {
     recheckPosted = false;
-    removeCompleted();
     if (waiting.isEmpty()) {
       return;
     }
@@ -188,7 +177,7 @@ final class ParkedRequests {
     boolean soon = false;
     for (Parked each : previous) {
       ShardRequest request = each.request;
-      Long first = firstRejected.get(request);
+      Long first = request.firstRejectedNanos;
       boolean ofReplica = awaitsReplica(request, each.cause);
       Reply known = ofReplica ? null : immediateReply(request, routes);
       // A retry could pop an element for a client that has disconnected.
@@ -205,7 +194,7 @@ final class ParkedRequests {
       }
       if (known != null) {
         context.parked().decrementAndGet();
-        complete(request, known);
+        request.complete(known);
         completed.addIfComplete(request.clientRequest());
         continue;
       }
@@ -274,7 +263,7 @@ final class ParkedRequests {
       request.clientRequest().setRoute(request.slot, new Route.Local(shard, true));
     }
     if (parked.cause instanceof Failure.NotOwned(int slot) && slots.served().has(slot)) {
-      firstRejected.remove(request);
+      request.firstRejectedNanos = null;
     }
   }
 
@@ -298,18 +287,11 @@ final class ParkedRequests {
     }
   }
 
-  /** Drops the rejection times of completed requests. */
-  void removeCompleted() {
-    if (!firstRejected.isEmpty()) {
-      firstRejected.keySet().removeIf(ShardRequest::isComplete);
-    }
-  }
-
   /** Called when the connection has closed. Parked requests fail without running. */
   void close() {
     session.context().parked().addAndGet(-waiting.size());
     List<Parked> failed = waiting;
     waiting = new ArrayList<>();
-    failed.forEach(each -> complete(each.request, ErrorReplies.of(each.cause)));
+    failed.forEach(each -> each.request.complete(ErrorReplies.of(each.cause)));
   }
 }

@@ -51,6 +51,9 @@ abstract class ShardRequest extends Request {
   /** Whether it is part of a {@link SplitWatch}, which need not come from a WATCH command. */
   boolean readsVersions;
 
+  /** The start of its wait among the {@link ParkedRequests}; null if it has not been parked. */
+  @Nullable Long firstRejectedNanos;
+
   private final boolean usesKeys;
 
   /** The calls denied to its scripts; reported with the reply. */
@@ -89,9 +92,6 @@ abstract class ShardRequest extends Request {
 
   /** Its entry in the reply queue; null if that is the only entry. */
   abstract @Nullable ClientRequest queueEntry();
-
-  /** Whether it has its reply. */
-  abstract boolean isComplete();
 
   /** The client request that this is all or part of. */
   abstract ClientRequest clientRequest();

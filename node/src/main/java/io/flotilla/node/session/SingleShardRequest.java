@@ -45,11 +45,6 @@ final class SingleShardRequest extends ShardRequest {
   }
 
   @Override
-  boolean isComplete() {
-    return request.reply() != null;
-  }
-
-  @Override
   ClientRequest clientRequest() {
     return request;
   }

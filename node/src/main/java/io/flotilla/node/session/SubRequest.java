@@ -18,7 +18,6 @@ final class SubRequest extends ShardRequest {
   private final ClientRequest clientRequest;
   private final Consumer<Reply> callback;
   private final boolean alone;
-  private boolean completed;
   private boolean continuesTransaction;
 
   /**
@@ -77,14 +76,8 @@ final class SubRequest extends ShardRequest {
 
   @Override
   void complete(Reply reply) {
-    completed = true;
     clientRequest.addExecutionTime(executionTimeNanos());
     callback.accept(reply);
-  }
-
-  @Override
-  boolean isComplete() {
-    return completed;
   }
 
   @Override

@@ -4,8 +4,11 @@ import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
+import io.flotilla.node.shard.InMemoryShard;
+import java.lang.ref.Reference;
 import java.lang.ref.WeakReference;
 import java.util.Locale;
+import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -70,6 +73,31 @@ final class ClosedSessionIsReleasedTest {
     await().until(() -> isCollected(session));
   }
 
+  /** A session can outlive its connection for a moment, and then no reply of it is reserved. */
+  @Test
+  void closedSessionKeepsNoRetriedRequest() {
+    InMemoryShard shard = node.shards.getFirst();
+    shard.failWith(new Failure.NotReady("just elected"));
+    send("GET k");
+    await().until(() -> node.context.parked().get() == 1);
+    Session session = node.context.clients().all().iterator().next();
+    WeakReference<ClientRequest> request =
+        new WeakReference<>(session.replyQueue().requests().iterator().next());
+    shard.hold();
+    shard.failWith(null);
+    node.nanos.addAndGet(TimeUnit.MILLISECONDS.toNanos(100));
+    await().until(() -> shard.held() == 1);
+
+    session.kill();
+    await().until(() -> node.context.clients().all().isEmpty());
+    shard.releaseAll();
+
+    try (RespClient other = node.connect()) {
+      await().until(() -> other.call("EXISTS other").equals("0") && isCollected(request));
+    }
+    Reference.reachabilityFence(session);
+  }
+
   /** Returns once the node has received the last request, which may never get a reply. */
   private void send(String... requests) {
     for (int i = 0; i < requests.length - 1; i++) {
@@ -86,8 +114,8 @@ final class ClosedSessionIsReleasedTest {
     return new WeakReference<>(session);
   }
 
-  private static boolean isCollected(WeakReference<Session> session) {
+  private static boolean isCollected(WeakReference<?> reference) {
     System.gc();
-    return session.refersTo(null);
+    return reference.refersTo(null);
   }
 }
