@@ -146,11 +146,10 @@
       <groupId>software.amazon.awssdk</groupId>
       <artifactId>url-connection-client</artifactId>
     </dependency>
-    <!-- For the console: JsonMapping writes its data, and uPlot draws its charts. -->
+    <!-- Jackson writes the audit log and the console's data, and uPlot draws its charts. -->
     <dependency>
       <groupId>tools.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
-      <scope>runtime</scope>
     </dependency>
     <dependency>
       <groupId>org.webjars.npm</groupId>

@@ -47,6 +47,7 @@ final class ArchitectureTest {
           "archive.format",
           "archive.recovery",
           "archive.store",
+          "audit",
           "backup",
           "blocking",
           "clusterwide",

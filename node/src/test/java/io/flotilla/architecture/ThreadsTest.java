@@ -48,6 +48,7 @@ final class ThreadsTest {
           entry("InitialMembersCheck", "one at a time"),
           entry("ArchiveLocator", "one at a time"),
           entry("LogRotation", "one"),
+          entry("AuditLog", "one"),
           entry("DirectoryRecovery", "the node does not serve"));
 
   /** Clients start nothing in these packages, whose platform threads need no entry. */
@@ -63,6 +64,7 @@ final class ThreadsTest {
           entry("IndexResources", "a few; less than one task for each segment"),
           entry("StorageUsage", "one survey at a time"),
           entry("LogRotation", "none: its one timer thread is virtual"),
+          entry("AuditLog", "none: its one writer is virtual"),
           entry("FaultMonitor", "one log line at a time"),
           entry("RunningNode", "one for timers and one for ACL changes"));
 

@@ -324,7 +324,12 @@ public final class AdminSession implements AutoCloseable {
     ExitCode exitCode =
         switch (status.getCode()) {
           case INVALID_ARGUMENT -> ExitCode.USAGE;
-          case NOT_FOUND, FAILED_PRECONDITION, ABORTED, UNAUTHENTICATED, UNIMPLEMENTED ->
+          case NOT_FOUND,
+              FAILED_PRECONDITION,
+              ABORTED,
+              UNAUTHENTICATED,
+              PERMISSION_DENIED,
+              UNIMPLEMENTED ->
               ExitCode.REFUSED;
           case UNAVAILABLE ->
               change && !hasAdminError ? ExitCode.UNKNOWN_OUTCOME : ExitCode.UNREACHABLE;

@@ -1,5 +1,8 @@
 package io.flotilla.node.acl;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metrics.LogThrottle;
@@ -64,6 +67,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   private volatile String lastRequirepass = "";
 
   private volatile @Nullable String requirepassHash;
+  private volatile boolean certificatesNameUsers;
 
   /**
    * Creates an enforcer for the given users.
@@ -166,6 +170,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
       return true;
     }
     logDenial(session, new Denial(name, Denial.Reason.AUTH, "AUTH", 0), session.isInTransaction());
+    auditFailedLogin(session, account == null ? "" : new String(user, UTF_8), "auth");
     if (failedLoginThrottle.isDue(
         session.context().nanoTime())) { // an unknown username may be a mistyped password
       log.warn(
@@ -175,6 +180,40 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
           denials.count(Denial.Reason.AUTH));
     }
     return false;
+  }
+
+  private static void auditFailedLogin(Session session, String user, String action) {
+    session
+        .context()
+        .audit()
+        .record(new AuditRecord("", session.connection().remote(), action, user, "WRONGPASS"));
+  }
+
+  /** Makes the common name of a client's certificate its user. */
+  public void setCertificatesNameUsers(boolean enabled) {
+    certificatesNameUsers = enabled;
+  }
+
+  /** As in Redis, a client whose certificate names no enabled user is like one without any. */
+  @Override
+  public void authenticateByCertificate(Session session) {
+    String name = certificatesNameUsers ? session.connection().certificateName() : null;
+    if (name == null
+        || users.areUnknown()) { // A joining node closes its sessions once it has users.
+      return;
+    }
+    AclUser account = users.users().get(Ascii.text(name.getBytes(UTF_8)));
+    if (account != null && account.enabled()) {
+      Login.of(session, users).switchTo(account);
+      session.authenticate(true);
+    } else {
+      auditFailedLogin(session, name, "certificate");
+    }
+  }
+
+  @Override
+  public String userOf(Session session) {
+    return session.isAuthenticated() ? new String(Ascii.bytes(Login.nameOf(session)), UTF_8) : "";
   }
 
   @Override

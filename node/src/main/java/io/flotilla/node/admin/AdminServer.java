@@ -1,5 +1,6 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.audit.Audit;
 import io.flotilla.node.descriptors.ConnectionLimit;
 import io.flotilla.node.heap.HeapPlan;
 import io.flotilla.node.heap.HeapShare;
@@ -14,13 +15,7 @@ import io.flotilla.node.tls.PortTls;
 import io.flotilla.node.work.WorkQueue;
 import io.flotilla.proto.peer.CallingNode;
 import io.grpc.BindableService;
-import io.grpc.Grpc;
-import io.grpc.Metadata;
 import io.grpc.Server;
-import io.grpc.ServerCall;
-import io.grpc.ServerCallHandler;
-import io.grpc.ServerInterceptor;
-import io.grpc.Status;
 import io.grpc.netty.NettyServerBuilder;
 import java.io.IOException;
 import java.net.InetSocketAddress;
@@ -43,6 +38,7 @@ public final class AdminServer implements AutoCloseable {
   public AdminServer(
       InetSocketAddress bind,
       ClusterSecret secret,
+      Audit audit,
       Function<CallingNode, Optional<String>> refusals,
       LocalNode node,
       ClusterClients clients,
@@ -70,11 +66,17 @@ public final class AdminServer implements AutoCloseable {
     more.forEach(b::addService);
     b.intercept(new CallLimit());
     b.intercept(new CallingNodeCheck(refusals)); // These run after the token check.
-    if (secret.exists()) {
-      b.intercept(new TokenCheck(secret));
-    }
+    b.intercept(new AccessCheck(secret, audit));
     GrpcTls.install(tls, b);
     server = b.build();
+  }
+
+  /** The full names of all methods that it serves. */
+  public List<String> methodNames() {
+    return server.getServices().stream()
+        .flatMap(service -> service.getMethods().stream())
+        .map(method -> method.getMethodDescriptor().getFullMethodName())
+        .toList();
   }
 
   /** Starts listening; fails if the port cannot be bound. */
@@ -100,27 +102,6 @@ public final class AdminServer implements AutoCloseable {
       Thread.currentThread().interrupt();
     } finally {
       loops.close();
-    }
-  }
-
-  /** Rejects calls without a valid token. */
-  private record TokenCheck(ClusterSecret secret) implements ServerInterceptor {
-    @Override
-    public <Q, R> ServerCall.Listener<Q> interceptCall(
-        ServerCall<Q, R> call, Metadata headers, ServerCallHandler<Q, R> next) {
-      String given = headers.get(GrpcNodeClient.AUTHORIZATION);
-      if (!secret.acceptsBearer(given)) {
-        secret.recordRejection(
-            "an admin call from " + call.getAttributes().get(Grpc.TRANSPORT_ATTR_REMOTE_ADDR));
-        call.close(
-            Status.UNAUTHENTICATED.withDescription(
-                "the admin token is "
-                    + (given == null ? "missing" : "wrong")
-                    + ": see admin.token-file"),
-            new Metadata());
-        return new ServerCall.Listener<>() {};
-      }
-      return next.startCall(call, headers);
     }
   }
 }

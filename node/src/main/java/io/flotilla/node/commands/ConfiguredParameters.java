@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.config.CertificateUser;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.HostPort;
@@ -24,6 +25,10 @@ final class ConfiguredParameters {
               "tls-auth-clients",
               ConfigKeys.TLS_AUTH_CLIENTS,
               mode -> mode.name().toLowerCase(Locale.ROOT)),
+          of(
+              "tls-auth-clients-user",
+              ConfigKeys.TLS_AUTH_CLIENTS_USER,
+              part -> part == CertificateUser.CN ? "CN" : "off"),
           of("tls-cluster", ConfigKeys.TLS_NODES, ConfiguredParameters::connectsWithTls),
           of("tls-replication", ConfigKeys.TLS_NODES, ConfiguredParameters::connectsWithTls),
           tlsPort("tls-port", config -> "" + config.of(ConfigKeys.LISTEN_CLIENT).port()),

@@ -61,6 +61,7 @@ final class RdbTransfer {
   /** Sends only a file, and closes the connection. Call on the session's loop. */
   void start(
       ClientRequest request, RdbExport export, RdbExport.Content content, Semaphore permits) {
+    request.auditStart();
     session.closeAfterReply(); // also keeps pushes out of the file
     session.client().type(ClientType.REPLICA);
     session.context().counters().fullSyncs.increment();

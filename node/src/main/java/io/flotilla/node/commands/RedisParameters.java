@@ -157,10 +157,9 @@ final class RedisParameters {
         .readOnly("cluster-compatibility-sample-ratio", "0")
         .readOnly("cluster-slot-stats-enabled", "mem")
         .readOnly("key-memory-histograms", "no");
-    new Group("Users are stored in the cluster, and only ACL rules and passwords grant access")
+    new Group("Users are stored in the cluster, and only their rules grant access")
         .readOnly("aclfile", "")
-        .readOnly("acl-pubsub-default", "resetchannels")
-        .readOnly("tls-auth-clients-user", "off");
+        .readOnly("acl-pubsub-default", "resetchannels");
     new Group("The listen.* and advertise.* node settings define all addresses")
         .readOnly("bind-source-addr", "")
         .readOnly("cluster-announce-hostname", "")

@@ -1,5 +1,6 @@
 package io.flotilla.node.commands;
 
+import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.backup.RdbExport.Content;
 import io.flotilla.node.psync.RedisReplicas;
@@ -75,6 +76,7 @@ final class ReplicaFeed implements SessionFeature {
   }
 
   private final Session session;
+  private final String user;
   private final Handshake handshake;
   private final Semaphore permits;
   private final RdbTransfer transfer;
@@ -89,6 +91,7 @@ final class ReplicaFeed implements SessionFeature {
   /** Creates a feed, whose file needs one of these permits. */
   ReplicaFeed(Session session, Handshake handshake, Semaphore permits) {
     this.session = session;
+    this.user = session.context().registry().authenticator().userOf(session);
     this.handshake = handshake;
     this.permits = permits;
     this.transfer = new RdbTransfer(session);
@@ -98,6 +101,7 @@ final class ReplicaFeed implements SessionFeature {
   void start(ClientRequest request, RedisReplicas replicas) {
     session.client().type(ClientType.REPLICA);
     session.mute(true);
+    request.auditStart();
     request.completeWithoutReply();
     Thread.ofVirtual().name("replica-feed").start(() -> run(replicas));
   }
@@ -115,6 +119,10 @@ final class ReplicaFeed implements SessionFeature {
         stream(started == null ? synchronize(replicas) : started);
       }
     } catch (Refusal e) {
+      session
+          .context()
+          .audit()
+          .record(new AuditRecord(user, session.connection().remote(), "psync", "", "not-run"));
       if (replicas.shouldLogRefusal()) {
         log.warn("refused a Redis replica: replica={} cause={}", handshake.address, e.getMessage());
       }

@@ -274,6 +274,15 @@ public final class ConfigKeys {
               "Lets you rotate the token without a restart: both files are reloaded when they"
                   + " change, and this one may be missing or empty."));
 
+  public static final ConfigKey<String> ADMIN_OPERATORS_FILE =
+      key(
+          ConfigKey.text(
+              "admin.operators-file",
+              "",
+              "File with further admin tokens, one per line: a name, `operator` or `viewer`, and"
+                  + " the token.",
+              "It is reloaded when it changes, and may be missing or empty."));
+
   public static final ConfigKey<List<HostPort>> PEERS_DISCOVERY_ADDRESS =
       key(
           ConfigKey.optionalEndpoint(
@@ -336,6 +345,15 @@ public final class ConfigKeys {
               "Whether Redis clients that use TLS must present a certificate. With"
                   + " `optional`, a certificate is verified only if presented.",
               "Most clients authenticate with a password."));
+
+  public static final ConfigKey<CertificateUser> TLS_AUTH_CLIENTS_USER =
+      key(
+          ConfigKey.choice(
+              "tls.auth-clients-user",
+              CertificateUser.OFF,
+              "With `cn`, a client is logged in as the ACL user that the common name of its"
+                  + " certificate names.",
+              "Whoever can get a certificate from the client CA could otherwise become any user."));
 
   public static final ConfigKey<String> TLS_CLIENT_CA_FILE =
       key(

@@ -422,8 +422,11 @@ public final class NodeConfig {
                 + " is set to required, which needs "
                 + ConfigKeys.ADMIN_TOKEN_FILE);
       }
-      if (!of(ConfigKeys.ADMIN_SECOND_TOKEN_FILE).isEmpty()) {
-        problems.add(ConfigKeys.ADMIN_SECOND_TOKEN_FILE + " needs " + ConfigKeys.ADMIN_TOKEN_FILE);
+      for (ConfigKey<String> file :
+          List.of(ConfigKeys.ADMIN_SECOND_TOKEN_FILE, ConfigKeys.ADMIN_OPERATORS_FILE)) {
+        if (!of(file).isEmpty()) {
+          problems.add(file + " needs " + ConfigKeys.ADMIN_TOKEN_FILE);
+        }
       }
     }
     members(problems);
@@ -448,6 +451,10 @@ public final class NodeConfig {
               + " needs "
               + ConfigKeys.RAFT_TRANSPORT
               + " links: grpc is not encrypted");
+    }
+    if (of(ConfigKeys.TLS_AUTH_CLIENTS_USER) != CertificateUser.OFF
+        && of(ConfigKeys.TLS_AUTH_CLIENTS) == ClientCertificates.NO) {
+      problems.add(ConfigKeys.TLS_AUTH_CLIENTS_USER + " needs " + ConfigKeys.TLS_AUTH_CLIENTS);
     }
     if (of(ConfigKeys.TLS_AUTH_CLIENTS) != ClientCertificates.NO
         && (!clients || of(ConfigKeys.TLS_CLIENT_CA_FILE).isEmpty())) {
@@ -645,13 +652,18 @@ public final class NodeConfig {
 
   /** Like {@link #secret}, but also null if the file is missing or blank. */
   public @Nullable String optionalSecret(ConfigKey<String> key) throws ConfigException {
+    return optionalText(key).isBlank() ? null : secret(key);
+  }
+
+  /** The text of the file that a setting names; empty without the setting or the file. */
+  public String optionalText(ConfigKey<String> key) throws ConfigException {
     try {
-      if (Files.notExists(ConfigPaths.parse(of(key)))) {
-        return null;
+      if (of(key).isEmpty() || Files.notExists(ConfigPaths.parse(of(key)))) {
+        return "";
       }
     } catch (IllegalArgumentException e) {
       throw new ConfigException(of(key), List.of(key + " is not a valid path: " + e.getMessage()));
     }
-    return fileText(key).isBlank() ? null : secret(key);
+    return fileText(key);
   }
 }

@@ -29,8 +29,8 @@ import org.slf4j.LoggerFactory;
  *       &amp;workload=N        with the workload of the last N seconds
  * </pre>
  *
- * <p>The last two require the admin token, if the node has one. It arrives in a header, never in a
- * cookie, so another site cannot make a browser send it.
+ * <p>The last two require an admin token of any role, if the node has one. It arrives in a header,
+ * never in a cookie, so another site cannot make a browser send it.
  */
 public final class ConsoleHandler implements HttpHandler {
   private static final Logger log = LoggerFactory.getLogger(ConsoleHandler.class);
@@ -121,11 +121,7 @@ public final class ConsoleHandler implements HttpHandler {
 
   private Response data(HttpExchange exchange, String path) throws InterruptedException {
     String authorization = exchange.getRequestHeaders().getFirst("Authorization");
-    if (secret.exists() && !secret.acceptsBearer(authorization)) {
-      // Every page first asks without a token, to learn whether it needs one.
-      if (authorization != null) {
-        secret.recordRejection("a console request from " + exchange.getRemoteAddress());
-      }
+    if (secret.httpCallerOf(authorization, exchange.getRemoteAddress()).isEmpty()) {
       exchange.getResponseHeaders().set("WWW-Authenticate", "Bearer");
       return Response.error(
           401, "the admin token is " + (authorization == null ? "missing" : "wrong"));

@@ -11,6 +11,7 @@ import java.io.OutputStream;
 import java.net.InetSocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
@@ -67,14 +68,14 @@ public final class HttpEndpoint implements AutoCloseable {
   /** Starts listening; fails if the port cannot be bound. */
   public HttpEndpoint(
       InetSocketAddress bind,
-      Supplier<String> scrape,
+      Function<HttpExchange, String> scrape,
       Readiness readiness,
       HttpHandler console,
       @Nullable SSLContext tls)
       throws IOException {
     server = tls == null ? HttpServer.create(bind, BACKLOG) : encrypted(bind, tls);
     server.setExecutor(threads);
-    server.createContext("/metrics", exchange -> scrape(exchange, scrape));
+    server.createContext("/metrics", exchange -> scrape(exchange, () -> scrape.apply(exchange)));
     server.createContext(
         "/health/live", exchange -> respond(exchange, 200, "text/plain", "alive\n"));
     server.createContext(

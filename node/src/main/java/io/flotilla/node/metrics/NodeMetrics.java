@@ -19,9 +19,13 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
  * The node's Prometheus metrics.
@@ -43,6 +47,10 @@ public final class NodeMetrics implements AutoCloseable {
   /** The last such bucket: up to 8.6 s. Finer or longer buckets are not useful on dashboards. */
   private static final int LAST_SHOWN = 23;
 
+  /** Any other dynamic label may have a part of a key, or a name that a user chose. */
+  private static final Set<String> PUBLIC_LABELS = Set.of("cause", "command", "peer", "replica");
+
+  private final Set<String> privateGauges = ConcurrentHashMap.newKeySet();
   private final PrometheusMeterRegistry registry =
       new PrometheusMeterRegistry(PrometheusConfig.DEFAULT);
   private final JvmGcMetrics gc = new JvmGcMetrics();
@@ -72,6 +80,9 @@ public final class NodeMetrics implements AutoCloseable {
    */
   public void gauges(
       String name, String help, String label, Supplier<Map<String, Double>> byLabel) {
+    if (!PUBLIC_LABELS.contains(label)) {
+      privateGauges.add(name);
+    }
     registry
         .getPrometheusRegistry()
         .register(() -> {
@@ -144,6 +155,13 @@ public final class NodeMetrics implements AutoCloseable {
   /** Returns all metrics in the Prometheus text format. */
   public String scrape() {
     return registry.scrape();
+  }
+
+  /** Returns the part of a {@link #scrape} that a caller without a token may see. */
+  public String withoutUsersNames(String page) {
+    return Stream.of(page.split("\n", -1))
+        .filter(line -> !privateGauges.contains(line.substring(0, Math.max(0, line.indexOf('{')))))
+        .collect(Collectors.joining("\n"));
   }
 
   @Override

@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.shard.hooks.ConnectionLoop;
 import io.flotilla.statemachine.reply.Reply;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The session's interface to a client socket. Accepts replies; requests are delivered to the {@link
@@ -119,6 +120,11 @@ public interface Connection {
 
   /** The socket's file descriptor, or -1 if it is unknown. Thread-safe. */
   int fileDescriptor();
+
+  /** The common name of the client's verified certificate; null unless it has exactly one. */
+  default @Nullable String certificateName() {
+    return null;
+  }
 
   /** Whether it uses TLS. */
   default boolean isEncrypted() {

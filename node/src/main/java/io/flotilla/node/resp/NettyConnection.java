@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.shard.hooks.ConnectionLoop;
+import io.flotilla.node.tls.PeerName;
 import io.flotilla.node.work.WorkQueue;
 import io.flotilla.statemachine.reply.Reply;
 import io.netty.buffer.ByteBuf;
@@ -691,6 +692,12 @@ final class NettyConnection extends ChannelInboundHandlerAdapter implements Conn
   @Override
   public long bytesOut() {
     return output().bytesOut();
+  }
+
+  @Override
+  public @Nullable String certificateName() {
+    SslHandler tls = socket().pipeline().get(SslHandler.class);
+    return tls == null ? null : PeerName.of(tls.engine().getSession());
   }
 
   @Override

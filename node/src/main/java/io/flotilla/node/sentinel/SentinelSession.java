@@ -2,6 +2,7 @@ package io.flotilla.node.sentinel;
 
 import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
 
+import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -49,6 +50,7 @@ final class SentinelSession implements ConnectionHandler {
   /** A client that leaves replies unread for this many ticks, about 10 s, is disconnected. */
   private static final int MAX_STALLED_TICKS = 100;
 
+  private static final Set<String> AUDITED = Set.of("client|kill", "sentinel|failover");
   private static final Reply WRONG_PASSWORD =
       Reply.error("WRONGPASS invalid username-password pair or user is disabled.");
   private static final Set<String> WHILE_SUBSCRIBED =
@@ -72,6 +74,10 @@ final class SentinelSession implements ConnectionHandler {
   private volatile String libraryName = "";
   private volatile String libraryVersion = "";
   private volatile String lastCommand = "NULL";
+
+  /** The command whose reply the audit log awaits; empty if there is none. */
+  private String auditedAction = "";
+
   private volatile long activeNanos;
 
   SentinelSession(
@@ -108,6 +114,8 @@ final class SentinelSession implements ConnectionHandler {
     Command command = SentinelTable.TABLE.find(argv);
     Reply rejection =
         command == null ? ErrorReplies.unknownCommand(argv) : rejection(command, argv);
+    auditedAction =
+        command != null && AUDITED.contains(command.fullName()) ? command.fullName() : "";
     if (rejection != null) {
       reply(rejection);
     } else if (command != null) {
@@ -230,6 +238,7 @@ final class SentinelSession implements ConnectionHandler {
     }
     if (accepted == null) {
       users.recordDenial(context, new Denial(user, Denial.Reason.AUTH, "AUTH", 0), description());
+      context.audit().record(new AuditRecord("", connection.remote(), "auth", "", "WRONGPASS"));
       return false;
     }
     login = accepted;
@@ -361,6 +370,16 @@ final class SentinelSession implements ConnectionHandler {
   }
 
   private void reply(Reply reply) {
+    if (!auditedAction.isEmpty()) {
+      String code = reply instanceof Reply.Error error ? error.code() : "ok";
+      context
+          .audit()
+          .record(
+              authenticated
+                  ? new AuditRecord(user(), connection.remote(), auditedAction, "", code)
+                  : new AuditRecord("", connection.remote(), auditedAction, "", "NOAUTH"));
+      auditedAction = "";
+    }
     if (reply instanceof Reply.Error) {
       clients.counters.errorReplies.increment();
     }

@@ -14,6 +14,7 @@ import io.flotilla.node.commands.NodeCommands;
 import io.flotilla.node.commands.NodeInfo;
 import io.flotilla.node.commands.SlotMoveCommands;
 import io.flotilla.node.commands.UnsupportedCommands;
+import io.flotilla.node.config.CertificateUser;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKey;
 import io.flotilla.node.config.ConfigKeys;
@@ -195,6 +196,8 @@ final class ClientServer {
         new NodeSearch(
             nodeInfo.self(), rpc.leaders(), () -> sessionContext().router().table(), heap.pool());
     access = new AclEnforcer(nodeUsers, users, queries, ClientList::line, heap.pool());
+    access.setCertificatesNameUsers(
+        config.of(ConfigKeys.TLS_AUTH_CLIENTS_USER) == CertificateUser.CN);
     node.setSearchStatus(search::status);
     sessionContext =
         new SessionContext(

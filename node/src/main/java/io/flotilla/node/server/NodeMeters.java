@@ -554,6 +554,10 @@ final class NodeMeters implements AutoCloseable {
         () -> node.isShortOfMemory() ? 1 : 0);
   }
 
+  String scrapeWithoutUsersNames() {
+    return metrics.withoutUsersNames(scrape());
+  }
+
   String scrape() {
     CompletableFuture.allOf(nodeInfo.refresh(), transactions.refresh())
         .completeOnTimeout(null, SCRAPE_TIMEOUT_MILLIS, TimeUnit.MILLISECONDS)

@@ -2,10 +2,12 @@ package io.flotilla.node.server;
 
 import static io.flotilla.node.raft.transport.Causes.rootOf;
 
+import com.sun.net.httpserver.HttpExchange;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
 import io.flotilla.node.admin.ClockService;
+import io.flotilla.node.audit.AuditLog;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.backup.Persistence;
 import io.flotilla.node.clusterwide.MetadataMemory;
@@ -106,6 +108,7 @@ import java.net.InetAddress;
 import java.net.SocketException;
 import java.security.SecureRandom;
 import java.time.Duration;
+import java.time.InstantSource;
 import java.util.List;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -268,6 +271,9 @@ public final class RunningNode implements AutoCloseable {
           resources.push(
               DataDirectory.open(
                   config.of(ConfigKeys.NODE_DIRECTORY), ConfigCheck.nodeName(config)));
+      AuditLog audit =
+          resources.push(new AuditLog(directory.path().resolve("audit"), InstantSource.system()));
+      secret.auditTo(audit);
       descriptors = new Descriptors(SettingsMapping.descriptorPlan(config));
       descriptors.cover(1, directory.groups().size());
       self = SettingsMapping.self(config, directory.nodeId());
@@ -462,6 +468,7 @@ public final class RunningNode implements AutoCloseable {
       meters = resources.push(new NodeMeters(sources, clientServer.nodeInfo()));
       meters.node();
       meters.clients(clientServer);
+      clientServer.sessionContext().auditTo(audit);
       meters.archive(archive);
       AdminService admin =
           new AdminService(
@@ -475,6 +482,7 @@ public final class RunningNode implements AutoCloseable {
           new AdminServer(
               config.of(ConfigKeys.LISTEN_ADMIN).bindAddress(),
               secret,
+              audit,
               copyGuard::refusal,
               localNode,
               rpc,
@@ -559,12 +567,19 @@ public final class RunningNode implements AutoCloseable {
         () ->
             new HttpEndpoint(
                 config.of(ConfigKeys.LISTEN_HTTP).bindAddress(),
-                meters::scrape,
+                this::metricsFor,
                 health::notReadyReason,
                 console.handler(),
                 tls.http()));
     resources.onPort(ConfigKeys.LISTEN_CLIENT, () -> clientServer.listen(tls, directory));
     resources.push(new GcPauseMonitor(clientServer.sessionContext().latency(), console::gcPaused));
+  }
+
+  private String metricsFor(HttpExchange request) {
+    String authorization = request.getRequestHeaders().getFirst("Authorization");
+    return secret.httpCallerOf(authorization, request.getRemoteAddress()).isPresent()
+        ? meters.scrape()
+        : meters.scrapeWithoutUsersNames();
   }
 
   private static StartupException toStartupException(IOException e) {
@@ -990,6 +1005,10 @@ public final class RunningNode implements AutoCloseable {
 
   ClusterSecret secret() {
     return secret;
+  }
+
+  AdminServer adminServer() {
+    return adminServer;
   }
 
   NodeTls tls() {

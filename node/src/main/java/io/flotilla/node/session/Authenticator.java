@@ -41,6 +41,12 @@ public interface Authenticator {
   /** Authenticates the session as this user if the password is one of the user's. */
   boolean authenticate(Session session, byte[] user, byte[] password);
 
+  /** Authenticates a new session as the user that its certificate names, if that is enabled. */
+  void authenticateByCertificate(Session session);
+
+  /** The name of the session's user as text; empty until it has authenticated. */
+  String userOf(Session session);
+
   /**
    * Checks the password of a named user for a client that has no session.
    *

@@ -34,6 +34,7 @@ public final class BoundCommand {
   private final boolean denyOom;
   private final boolean changes;
   private final boolean monitored;
+  private final boolean audited;
   private final boolean isClientReply;
   private final boolean exec;
   private final boolean watch;
@@ -70,6 +71,7 @@ public final class BoundCommand {
             || command.has(CommandFlag.MAY_REPLICATE)
             || command.writes()
             || command.has(CommandTrait.PUBLISHES);
+    this.audited = CommandAudit.covers(command);
     this.isClientReply = command.fullName().equals("client|reply");
     this.exec = command.fullName().equals("exec");
     this.watch = command.fullName().equals("watch");
@@ -85,6 +87,10 @@ public final class BoundCommand {
     return gates.stream()
         .filter(gate -> gate.stage() == stage && gate.appliesTo(command))
         .toArray(RequestGate[]::new);
+  }
+
+  boolean isAudited() {
+    return audited;
   }
 
   List<LimitCheck> limitChecks() {

@@ -36,6 +36,9 @@ public final class ClientRequest implements ReplyCallback {
   private final int database;
   private boolean muted;
 
+  /** The user who sent it, while the audit log still needs its record. */
+  private @Nullable String auditedUser;
+
   /**
    * Whether it was rejected or queued instead of run, so that it does not count as a call in any
    * statistics.
@@ -99,6 +102,9 @@ public final class ClientRequest implements ReplyCallback {
     this.muted = muted;
     this.sinceNanos = sinceNanos;
     this.database = session.client().database();
+    if (entry != null && entry.isAudited()) {
+      auditedUser = session.context().registry().authenticator().userOf(session);
+    }
     for (int i = 0; cost >= HeapSize.MIN_PADDED_BYTES && i < arguments.length; i++) {
       holdHeap(HeapSize.paddingOf(arguments[i].length));
     }
@@ -343,9 +349,42 @@ public final class ClientRequest implements ReplyCallback {
       throw new IllegalStateException("request completed twice");
     }
     reply = value;
+    if (auditedUser != null && !value.equals(Reply.QUEUED)) {
+      audit(value);
+    }
     if (outlivesConnection && session.isClosed()) {
       session.flow().completedAfterClose(this);
     }
+  }
+
+  /** Records the outcome once, if the command is audited. Null stands for an unknown one. */
+  void audit(@Nullable Reply outcome) {
+    String user = auditedUser;
+    if (user != null) {
+      audit(user, database, outcome);
+    }
+  }
+
+  /** The same for a queued command, whose user and database an earlier one may have changed. */
+  void auditInExec(int selectedDatabase, Reply outcome) {
+    if (auditedUser != null) {
+      String now = session.context().registry().authenticator().userOf(session);
+      audit(now.isEmpty() ? auditedUser : now, selectedDatabase, outcome);
+    }
+  }
+
+  /** Records that it takes over the connection, before its outcome is known. */
+  public void auditStart() {
+    audit(CommandAudit.STARTED);
+  }
+
+  private void audit(String user, int inDatabase, @Nullable Reply outcome) {
+    auditedUser = null;
+    String address = session.connection().remote();
+    session
+        .context()
+        .audit()
+        .record(CommandAudit.describe(this, user, address, inDatabase, outcome));
   }
 
   /** The reply; null while it is pending. */

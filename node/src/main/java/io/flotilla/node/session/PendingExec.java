@@ -100,6 +100,7 @@ final class PendingExec {
     if (fromShard instanceof Reply.Array array) {
       begin(array.elements());
     } else {
+      commands.forEach(each -> each.audit(fromShard));
       finish(fromShard);
     }
   }
@@ -299,6 +300,7 @@ final class PendingExec {
     if (reply instanceof Reply.Error error) {
       context.counters().error(error);
     }
+    commands.get(at).auditInExec(database, reply);
     replies[at] = reply;
     countDown();
   }

@@ -101,6 +101,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     this.shards = plain ? new ForwardingShardAccess(this) : new LocalShardAccess(this);
     this.dispatcher = new CommandDispatcher(this);
     authenticate(context.registry().authenticator().isOpen(context));
+    context.registry().authenticator().authenticateByCertificate(this);
   }
 
   // ------------------------------------------------------------------ socket events
@@ -292,6 +293,7 @@ public final class Session implements ConnectionHandler, ConnectionListener {
     waits.begin(Reason.CLOSING);
     dispatcher.close();
     List<ClientRequest> unanswered = replyQueue.clear();
+    unanswered.stream().filter(each -> each.reply() == null).forEach(each -> each.audit(null));
     pipelinedPublish.closed();
     transactions.close();
     features.forEach(SessionFeature::closed);

@@ -1,5 +1,6 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.audit.Audit;
 import io.flotilla.node.descriptors.Descriptors;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
@@ -71,6 +72,7 @@ public final class SessionContext implements RespServer.Sessions {
   private volatile SessionSettings settings;
   private volatile @Nullable Forwarder forwarder;
   private volatile BooleanSupplier hasCurrentMetadata = () -> true;
+  private volatile Audit audit = Audit.NONE;
 
   /**
    * Creates the context.
@@ -119,6 +121,15 @@ public final class SessionContext implements RespServer.Sessions {
   /** Sets the check of whether the view has the changes made before this node started. */
   public void checkMetadataWith(BooleanSupplier isCurrent) {
     hasCurrentMetadata = isCurrent;
+  }
+
+  /** Call before the first connection. */
+  public void auditTo(Audit log) {
+    audit = log;
+  }
+
+  public Audit audit() {
+    return audit;
   }
 
   /** False also while the node may not know yet that the cluster forbids them. */

@@ -1,5 +1,7 @@
 package io.flotilla.node.tls;
 
+import io.flotilla.node.audit.Audit;
+import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
@@ -7,12 +9,16 @@ import io.flotilla.node.config.PeerAuthentication;
 import io.flotilla.node.config.TlsMode;
 import io.flotilla.node.metrics.LogThrottle;
 import io.flotilla.statemachine.command.FeatureLevel;
+import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.time.Duration;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Predicate;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
@@ -38,6 +44,8 @@ public final class ClusterSecret {
   private final AtomicLong rejections = new AtomicLong();
   private final LogThrottle logThrottle = new LogThrottle(Duration.ofSeconds(10));
   private volatile boolean required;
+  private volatile Map<String, Caller> operators = Map.of();
+  private volatile Audit audit = Audit.NONE;
 
   /** Accepts all of the given tokens and uses the first for its own proofs. */
   public ClusterSecret(List<String> tokens, PeerAuthentication mode) {
@@ -58,7 +66,13 @@ public final class ClusterSecret {
               + " impersonate one. Set {}, or bind those ports to loopback",
           ConfigKeys.ADMIN_TOKEN_FILE);
     }
-    return new ClusterSecret(tokens, config.of(ConfigKeys.PEERS_AUTHENTICATION));
+    OperatorsFile operators = OperatorsFile.read(config, tokens);
+    if (!operators.problems().isEmpty()) {
+      throw new ConfigException(config.of(ConfigKeys.ADMIN_OPERATORS_FILE), operators.problems());
+    }
+    ClusterSecret secret = new ClusterSecret(tokens, config.of(ConfigKeys.PEERS_AUTHENTICATION));
+    secret.setOperators(operators.callersByToken());
+    return secret;
   }
 
   /** Whether this node has a secret. */
@@ -81,15 +95,43 @@ public final class ClusterSecret {
     return exists() ? tokens.getFirst() : null;
   }
 
-  /** Whether an Authorization header has one of the tokens, by a constant-time comparison. */
-  public boolean acceptsBearer(@Nullable String authorization) {
-    if (authorization == null) {
-      return false;
+  Map<String, Caller> operators() {
+    return operators;
+  }
+
+  void setOperators(Map<String, Caller> callersByToken) {
+    operators = callersByToken;
+  }
+
+  /** Call before a port opens. */
+  public void auditTo(Audit log) {
+    audit = log;
+  }
+
+  /** Returns the holder of the token in an Authorization header. Comparisons take constant time. */
+  public Optional<Caller> callerOf(@Nullable String authorization) {
+    if (!exists()) {
+      return Optional.of(Caller.ANONYMOUS);
     }
-    byte[] given = authorization.getBytes(StandardCharsets.UTF_8);
-    return tokens.stream()
-        .anyMatch(token ->
-            MessageDigest.isEqual(("Bearer " + token).getBytes(StandardCharsets.UTF_8), given));
+    byte[] given = String.valueOf(authorization).getBytes(StandardCharsets.UTF_8);
+    Predicate<String> isGiven =
+        token -> MessageDigest.isEqual(given, ("Bearer " + token).getBytes(StandardCharsets.UTF_8));
+    return tokens.stream().anyMatch(isGiven)
+        ? Optional.of(Caller.ADMIN)
+        : operators.entrySet().stream()
+            .filter(each -> isGiven.test(each.getKey()))
+            .map(Map.Entry::getValue)
+            .findAny();
+  }
+
+  /** Like {@link #callerOf}, and records a wrong token. Clients may first ask without any. */
+  public Optional<Caller> httpCallerOf(@Nullable String authorization, SocketAddress from) {
+    Optional<Caller> caller = callerOf(authorization);
+    if (caller.isEmpty() && authorization != null) {
+      recordRejection("an HTTP request from " + from);
+      audit.record(new AuditRecord("", AuditRecord.addressOf(from), "http", "", "UNAUTHENTICATED"));
+    }
+    return caller;
   }
 
   /** Records that the cluster has reached this feature level. */

@@ -17,11 +17,15 @@ public final class TokenFiles {
   private final ClusterSecret secret;
   private List<String> lastRead;
   private String lastError = "";
+  private OperatorsFile operatorsRead;
+  private OperatorsFile operatorsInForce;
 
   public TokenFiles(NodeConfig config, ClusterSecret secret) {
     this.config = config;
     this.secret = secret;
     this.lastRead = secret.tokens();
+    this.operatorsInForce = new OperatorsFile(secret.operators(), List.of());
+    this.operatorsRead = operatorsInForce;
   }
 
   /** The second file may be missing or empty, so that its setting can stay between rotations. */
@@ -38,6 +42,22 @@ public final class TokenFiles {
    * written file, or only one half of a swap.
    */
   public void reloadIfChanged() {
+    reloadSecret();
+    reloadOperators();
+  }
+
+  private void reloadOperators() {
+    OperatorsFile now = OperatorsFile.read(config, secret.tokens());
+    if (now.equals(operatorsRead) && !now.equals(operatorsInForce)) {
+      operatorsInForce = now;
+      secret.setOperators(now.callersByToken());
+      log.info("reloaded the operators' tokens: tokens={}", now.callersByToken().size());
+      now.problems().forEach(problem -> log.warn("an operator has no access: cause={}", problem));
+    }
+    operatorsRead = now;
+  }
+
+  private void reloadSecret() {
     try {
       List<String> tokens = read(config);
       if (tokens.equals(lastRead) && !tokens.equals(secret.tokens())) {

@@ -1,5 +1,6 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.node.audit.Audit;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
@@ -320,6 +321,7 @@ final class ModelCluster implements AutoCloseable {
           new AdminServer(
               new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
               ClusterSecret.NONE,
+              Audit.NONE,
               caller -> Optional.empty(),
               local,
               clients,

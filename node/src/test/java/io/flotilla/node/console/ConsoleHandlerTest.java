@@ -50,7 +50,7 @@ final class ConsoleHandlerTest {
     resources.add(
         new HttpEndpoint(
             new InetSocketAddress(InetAddress.getLoopbackAddress(), port),
-            () -> "a_metric 1\n",
+            request -> "a_metric 1\n",
             () -> "",
             console,
             null));

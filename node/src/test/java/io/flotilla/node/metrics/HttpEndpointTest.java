@@ -28,7 +28,7 @@ final class HttpEndpointTest {
   private final HttpEndpoint endpoint;
 
   HttpEndpointTest() throws IOException {
-    endpoint = new HttpEndpoint(address, this::scrape, () -> "", HttpExchange::close, null);
+    endpoint = new HttpEndpoint(address, request -> scrape(), () -> "", HttpExchange::close, null);
   }
 
   private String scrape() {

@@ -68,7 +68,7 @@ final class ClusterSecretTest {
       nodes.stop("n1");
       Files.writeString(directory.resolve("old"), "third");
       Files.writeString(directory.resolve("new"), "third");
-      await().until(() -> !nodes.node("n2").secret().acceptsBearer("Bearer old"));
+      await().until(() -> nodes.node("n2").secret().callerOf("Bearer old").isEmpty());
       nodes.start(List.of("n1"), nodes.names());
       awaitWrite(nodes);
       assertThat(nodes.node("n1").secret().rejections()).isZero();

@@ -117,6 +117,32 @@ final class TlsTest {
     }
   }
 
+  @Test
+  void certificateNamesAnEnabledUser() throws Exception {
+    try (NodesInProcess nodes =
+        nodes(1)
+            .with("tls.clients", "accepted")
+            .with("tls.auth-clients", "optional")
+            .with("tls.auth-clients-user", "CN")) {
+      nodes.startAll();
+      awaitReply(nodes, "ACL SETUSER application off ~app:* +@all", "OK");
+      try (RespClient operator = new RespClient(nodes.port("n1", "client"))) {
+        operator.expect("CONFIG SET requirepass secret", "OK");
+        try (RespClient disabled = connect(nodes, "client", application)) {
+          assertThat(disabled.call("GET app:1")).contains("NOAUTH");
+        }
+        operator.expect("ACL SETUSER application on", "OK");
+        assertThat(operator.call("CONFIG GET tls-auth-clients-user")).contains("CN");
+        try (RespClient named = connect(nodes, "client", application)) {
+          named.expect("ACL WHOAMI", "\"application\"");
+          assertThat(named.call("GET other")).contains("NOPERM");
+          operator.expect("ACL DELUSER application", "1");
+          assertThat(named.readToEnd()).isEmpty();
+        }
+      }
+    }
+  }
+
   /** One of the two nodes is a follower, which forwards over TLS. */
   @Test
   void plainAndSentinelPortsHaveTheClientPortsRules() throws Exception {
