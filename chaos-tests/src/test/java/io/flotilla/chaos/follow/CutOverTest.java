@@ -8,9 +8,6 @@ import io.flotilla.chaos.cluster.ProcessCluster;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.util.List;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
@@ -163,27 +160,6 @@ final class CutOverTest extends FollowFixture {
 
     assertThat(cutOver(relay.url()).awaitExit(11)).contains("ignores min-replicas-to-write");
     assertThat(source.call("SET key v")).isEqualTo("OK");
-  }
-
-  @Test
-  void databasesAreCopiedUnderLoad() throws IOException {
-    Source source = source();
-    try (ScheduledExecutorService application = Executors.newScheduledThreadPool(3)) {
-      for (int database = 0; database < 3; database++) {
-        Client client = select(source, database);
-        AtomicInteger writes = new AtomicInteger();
-        var unused =
-            application.scheduleWithFixedDelay(
-                () -> client.call("INCR", "key:" + writes.incrementAndGet() % 300),
-                0,
-                2,
-                TimeUnit.MILLISECONDS);
-      }
-
-      assertThat(
-              cutOver(source.url(), "--keep-databases", "--confirm-command=sleep 5").awaitExit(0))
-          .doesNotContain("after it was copied", "belongs to another shard");
-    }
   }
 
   @Test

@@ -10,6 +10,10 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
+import java.util.SplittableRandom;
+import java.util.concurrent.Executors;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Tag;
@@ -319,5 +323,31 @@ final class FollowTargetTest extends FollowFixture {
             client.call(command.group(2));
           }
         });
+  }
+
+  /** On one shard, the comparisons of each database share their entries with the copy's writes. */
+  @Test
+  void databasesAreCopiedUnderLoad() throws IOException {
+    Source source = source();
+    try (ScheduledExecutorService application = Executors.newScheduledThreadPool(3)) {
+      for (int database = 0; database < 3; database++) {
+        Client client = closeLater(new Client(source.port));
+        client.call("SELECT " + database);
+        SplittableRandom random = new SplittableRandom(database);
+        String prefix = database + ":";
+        var unused =
+            application.scheduleWithFixedDelay(
+                () ->
+                    client.call(
+                        random.nextBoolean() ? "INCR" : "DEL", prefix + random.nextInt(300)),
+                0,
+                2,
+                TimeUnit.MILLISECONDS);
+      }
+
+      assertThat(
+              cutOver(source.url(), "--keep-databases", "--confirm-command=sleep 10").awaitExit(0))
+          .doesNotContain("after it was copied", "belongs to another shard");
+    }
   }
 }
