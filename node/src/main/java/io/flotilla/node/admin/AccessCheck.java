@@ -93,7 +93,7 @@ record AccessCheck(ClusterSecret secret, Audit audit) implements ServerIntercept
           super.onCancel();
         }
 
-        /** If a handler throws, gRPC closes the call without this class. */
+        // If a handler throws, gRPC closes the call without this class.
         @Override
         public void onComplete() {
           end("unknown");
