@@ -1,11 +1,11 @@
 package io.flotilla.node.session;
 
+import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import io.flotilla.node.consensus.Failure;
 import io.flotilla.node.consensus.ShardLog.LeaderHint;
 import io.flotilla.node.shard.InMemoryShard;
-import java.lang.ref.Reference;
 import java.lang.ref.WeakReference;
 import java.util.Locale;
 import java.util.concurrent.TimeUnit;
@@ -95,7 +95,7 @@ final class ClosedSessionIsReleasedTest {
     try (RespClient other = node.connect()) {
       await().until(() -> other.call("EXISTS other").equals("0") && isCollected(request));
     }
-    Reference.reachabilityFence(session);
+    assertThat(session.isClosed()).as("the session, which is still reachable").isTrue();
   }
 
   /** Returns once the node has received the last request, which may never get a reply. */
