@@ -30,10 +30,12 @@ final class LimitedAccepts extends ChannelInboundHandlerAdapter {
       return;
     }
     if (closesSilent) {
+      // From the front of the pipeline, because gRPC's handler would wait 10 s for the client.
+      ChannelHandlerContext front =
+          socket.pipeline().addFirst(new FirstRead(permit)).firstContext();
       permit.closeIfSilent(() -> {
-        var unused = socket.close();
+        var unused = front.close();
       });
-      socket.pipeline().addFirst(new FirstRead(permit));
     }
     var unused = socket.closeFuture().addListener(closed -> permit.release());
     listener.fireChannelRead(socket);
