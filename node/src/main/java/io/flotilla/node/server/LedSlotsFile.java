@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.metadata.DataDirectory;
 import io.flotilla.node.routing.LedSlots;
 import io.flotilla.statemachine.bytes.HashSlot;
 import io.flotilla.statemachine.bytes.SlotSet;
@@ -60,8 +61,15 @@ final class LedSlotsFile {
         .array();
   }
 
-  /** Writes the file if the slots have changed. Called periodically, by one thread. */
-  void save() {
+  /** Passes the file, if it exists, and what it should contain. */
+  synchronized void scrub(DataDirectory.ContentCheck check) throws IOException {
+    if (Files.exists(file)) {
+      check.check(file, encode(stored));
+    }
+  }
+
+  /** Writes the file if the slots have changed. Called periodically. */
+  synchronized void save() {
     SlotSet recent = slots.recent(System.nanoTime());
     if (!recent.equals(stored)) {
       try {

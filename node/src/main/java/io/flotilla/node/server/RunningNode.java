@@ -752,8 +752,11 @@ public final class RunningNode implements AutoCloseable {
             Duration.ofSeconds(config.of(ConfigKeys.DISK_SCRUB_INTERVAL_SECONDS)),
             (long) config.of(ConfigKeys.DISK_SCRUB_MEBIBYTES_PER_SECOND) << 20,
             scrub -> {
-              directory.scrub((file, content) ->
-                  scrub.restore(file, content, () -> DataDirectory.rewrite(file, content)));
+              DataDirectory.ContentCheck restore =
+                  (file, content) ->
+                      scrub.restore(file, content, () -> DataDirectory.rewrite(file, content));
+              directory.scrub(restore);
+              ledSlots.scrub(restore);
               indexes.scrub(scrub::open);
             });
     awaitReady(newMember);

@@ -45,7 +45,7 @@ final class BitFlipCampaignTest extends DamageFixture {
 
   /** Files whose content is never read, or only for a message. They count as one kind. */
   private static final Pattern ADVISORY_FILES =
-      Pattern.compile("applying/.*|.*\\.(lock|md5)|.*probe");
+      Pattern.compile("applying/.*|audit/.*|.*\\.(lock|md5)|.*probe");
 
   private static final String ADVISORY = "locks and other advisory files";
 
