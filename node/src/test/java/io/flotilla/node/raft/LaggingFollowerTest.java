@@ -112,6 +112,8 @@ final class LaggingFollowerTest {
   /** The link stalls behind the first large request, and delivers in order. */
   @Test
   void backlogsOfAllGroupsShareASmallWindowAndHeartbeatsBypassIt() throws IOException {
+    // A leader's window may have grown while the group was filled. This node has sent nothing yet.
+    leader = cluster.others(leader).getLast();
     GroupId second = cluster.createGroup();
     GroupId compacted = cluster.createGroup();
     List<GroupId> groups = List.of(group, second, compacted);
