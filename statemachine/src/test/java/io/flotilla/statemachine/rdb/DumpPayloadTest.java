@@ -205,6 +205,16 @@ class DumpPayloadTest {
     return stream;
   }
 
+  /** Omits the active times of a stream's consumers, which need Redis 7.2. */
+  static byte[] forRedis70(Value value) {
+    return DumpPayload.of(
+        value,
+        /* packsIntegers= */ false,
+        /* keepsActiveTimes= */ false,
+        ListpackDialect.PADDED,
+        bytes -> {});
+  }
+
   static Value restored(byte[] payload) {
     return DumpPayload.restore(payload, HASH, LIMITS).value();
   }

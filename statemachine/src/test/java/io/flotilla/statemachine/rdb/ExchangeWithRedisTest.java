@@ -33,7 +33,7 @@ class ExchangeWithRedisTest {
         if (value instanceof HashValue hash && hash.expiringFields() > 0) {
           continue; // requires Redis 7.4
         }
-        byte[] ours = DumpPayload.of(value);
+        byte[] ours = DumpPayloadTest.forRedis70(value);
         byte[] key = Ascii.bytes("key:" + i);
         Reply stored =
             client.call(new byte[][] {Ascii.bytes("RESTORE"), key, Ascii.bytes("0"), ours});

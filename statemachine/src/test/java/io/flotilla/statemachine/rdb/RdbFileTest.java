@@ -103,7 +103,7 @@ class RdbFileTest {
             Ascii.bytes("RESTORE"),
             key,
             Ascii.bytes(ttl),
-            DumpPayload.of(value),
+            DumpPayloadTest.forRedis70(value),
             Ascii.bytes("ABSTTL")
           };
           assertThat(client.call(restore)).as("seed %s", seed).isEqualTo(Reply.OK);
