@@ -29,10 +29,10 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.Set;
 import java.util.function.Function;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -46,9 +46,12 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
 
   private static final Logger log = LoggerFactory.getLogger(AclEnforcer.class);
 
-  /** Commands that a node accepts while it is still joining. */
-  private static final Set<String> ALLOWED_WHILE_JOINING =
-      Set.of("auth", "hello", "info", "ping", "quit");
+  /** The commands and subcommands that neither show nor change anything that a client stored. */
+  private static final Pattern ALLOWED_WITH_OUTDATED_USERS =
+      Pattern.compile(
+          "auth|hello|info|ping|echo|quit|reset|select|time|role|readonly|readwrite|asking"
+              + "|command(\\|.*)?|client\\|(id|getname|setname|setinfo)"
+              + "|cluster\\|(info|myid|myshardid|nodes|shards|slots|keyslot)");
 
   /** A transaction's log entry carries one set of permissions. */
   private static final Reply SCRIPT_PERMISSIONS_DIFFER =
@@ -198,8 +201,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   @Override
   public void authenticateByCertificate(Session session) {
     String name = certificatesNameUsers ? session.connection().certificateName() : null;
-    if (name == null
-        || users.areUnknown()) { // A joining node closes its sessions once it has users.
+    if (name == null) {
       return;
     }
     AclUser account = users.users().get(Ascii.text(name.getBytes(UTF_8)));
@@ -248,16 +250,18 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   @Override
+  public boolean awaitsUsers(Command command) {
+    return users.areOutdated()
+        && !ALLOWED_WITH_OUTDATED_USERS.matcher(command.fullName()).matches();
+  }
+
+  @Override
   public Stage stage() {
     return Stage.PERMISSIONS;
   }
 
   @Override
   public @Nullable Reply rejection(Session session, ClientRequest request) {
-    if (users.areUnknown()
-        && !ALLOWED_WHILE_JOINING.contains(request.entry().command().fullName())) {
-      return Reply.error("LOADING This node has not loaded the cluster's ACL users yet; retry");
-    }
     Login login = Login.of(session, users);
     Permissions permissions = login.permissions();
     boolean inMulti = session.client().queuedCommands() >= 0;

@@ -1,5 +1,6 @@
 package io.flotilla.node.acl;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.metrics.Sensitive;
 import io.flotilla.node.session.ClientRegistry;
 import io.flotilla.node.session.Session;
@@ -46,7 +47,9 @@ public final class LocalAclUsers {
 
   // Written by the thread that follows the metadata.
   private volatile MetadataState latestState;
-  private volatile boolean unknown;
+  private volatile ByteString digest;
+  private volatile boolean outdated;
+  private long requiredVersion;
 
   /** Whether the file lacks the latest change. Accessed only on the serial executor. */
   private boolean dirty;
@@ -64,6 +67,7 @@ public final class LocalAclUsers {
     this.latestState = persisted;
     this.users = parseUsers(persisted.getUsersList(), List.of(), Map.of());
     this.heapBytes = heapBytesOf(users);
+    this.digest = digestOf(persisted);
   }
 
   private static long heapBytesOf(Map<String, AclUser> all) {
@@ -98,17 +102,40 @@ public final class LocalAclUsers {
     }
   }
 
-  /** Records that this node is joining an existing cluster. */
-  public synchronized void markJoining() {
-    unknown = !isIn(latestState);
+  /** Records that this node has missed changes: it restarts, or joins an existing cluster. */
+  public synchronized void markOutdated() {
+    requiredVersion = Long.MAX_VALUE;
+    outdated = true;
   }
 
-  /**
-   * Whether the node has yet to apply the metadata that lists it; until then its users are
-   * outdated.
-   */
-  boolean areUnknown() {
-    return unknown;
+  /** Whether the users may lack a change that was committed before this node started. */
+  public boolean areOutdated() {
+    return outdated;
+  }
+
+  /** Records that the users are current once the metadata has reached this version. */
+  synchronized void markCurrentAt(long version, ClientRegistry clients) {
+    requiredVersion = Math.min(requiredVersion, version);
+    if (latestState.getVersion() >= requiredVersion) {
+      serialExecutor.execute(() -> markCurrent(clients));
+    }
+  }
+
+  private void markCurrent(ClientRegistry clients) {
+    if (outdated) {
+      outdated = false;
+      clients.recheckAll();
+    }
+  }
+
+  /** Equal on two nodes only if they enforce the same users. Thread-safe. */
+  public ByteString digest() {
+    return digest;
+  }
+
+  private static ByteString digestOf(MetadataState state) {
+    byte[] all = MetadataState.newBuilder().addAllUsers(state.getUsersList()).build().toByteArray();
+    return ByteString.copyFromUtf8(AclUser.hash(all));
   }
 
   private boolean isIn(MetadataState state) {
@@ -141,28 +168,28 @@ public final class LocalAclUsers {
       return;
     }
     boolean changed = !state.getUsersList().equals(latestState.getUsersList());
-    boolean joins = !isIn(latestState);
+    boolean closesSessions = outdated || !isIn(latestState);
     if (changed) {
       users = parseUsers(state.getUsersList(), latestState.getUsersList(), users);
       heapBytes = heapBytesOf(users);
+      digest = digestOf(state);
     }
     latestState = state;
-    boolean member = isIn(state);
     long version = state.getVersion();
+    boolean current = version >= requiredVersion;
     serialExecutor.execute(() -> {
       if (changed) {
-        recheckSessions(clients.all(), joins);
+        recheckSessions(clients.all(), closesSessions);
       }
-      if (member) {
-        unknown = false;
+      if (current) {
+        markCurrent(clients);
       }
       confirm(version, changed);
     });
   }
 
   /**
-   * Closes all sessions when a new node first learns its cluster's users, because they were
-   * admitted without those rules.
+   * Closes all sessions if they were admitted by outdated users, whose passwords may be revoked.
    */
   private static void recheckSessions(List<Session> sessions, boolean closeAll) {
     sessions.stream()

@@ -1,5 +1,6 @@
 package io.flotilla.node.rpc;
 
+import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
@@ -114,11 +115,22 @@ public final class LeaderRpcClient implements ClusterAccess {
 
   @Override
   public long usersVersion(String nodeId) {
+    return statusOrEmpty(nodeId).getUsersVersion();
+  }
+
+  /** Empty if the node does not respond. */
+  public ByteString usersDigest(String nodeId) {
+    return statusOrEmpty(nodeId).getUsersDigest();
+  }
+
+  private LocalStatusResponse statusOrEmpty(String nodeId) {
     try {
       LocalStatusResponse response = status(nodeId);
-      return response.getNode().getNodeId().equals(nodeId) ? response.getUsersVersion() : 0;
+      return response.getNode().getNodeId().equals(nodeId)
+          ? response
+          : LocalStatusResponse.getDefaultInstance();
     } catch (AdminException | StatusRuntimeException e) {
-      return 0;
+      return LocalStatusResponse.getDefaultInstance();
     }
   }
 

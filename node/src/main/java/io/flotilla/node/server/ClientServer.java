@@ -3,6 +3,7 @@ package io.flotilla.node.server;
 import io.flotilla.node.acl.AclEnforcer;
 import io.flotilla.node.acl.ClusterUsers;
 import io.flotilla.node.acl.LocalAclUsers;
+import io.flotilla.node.acl.UsersCatchUp;
 import io.flotilla.node.blocking.BlockingCommands;
 import io.flotilla.node.clusterwide.MonitorCommand;
 import io.flotilla.node.clusterwide.PeerQueries;
@@ -224,7 +225,14 @@ final class ClientServer {
             descriptors);
     setFilesAside(1, 1);
     parameters.subscribe("latency-monitor-threshold", sessionContext.latency()::thresholdMillis);
-    catchUp = new MetadataCatchUp(views, () -> barrier(node.member()));
+    UsersCatchUp usersCatchUp =
+        new UsersCatchUp(
+            nodeUsers,
+            connections,
+            () -> rpc.leaders().metadata().getNodesList(),
+            rpc.leaders()::usersDigest,
+            Thread::startVirtualThread);
+    catchUp = new MetadataCatchUp(views, () -> usersCatchUp.observe(barrier(node.member())));
     sessionContext.checkMetadataWith(catchUp::isDone);
   }
 

@@ -113,6 +113,7 @@ final class LocalStatusHandler implements StatusHandler {
     LocalStatusResponse.Builder b =
         LocalStatusResponse.newBuilder()
             .setUsersVersion(users.enforcedVersion())
+            .setUsersDigest(users.digest())
             .setArchiveLagMillis(state.archiveLagMillis())
             .addAllSearchIndexes(state.searchIndexes());
     Runtime runtime = Runtime.getRuntime();

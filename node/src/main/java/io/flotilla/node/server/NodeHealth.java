@@ -57,6 +57,7 @@ final class NodeHealth {
   private final NodeMemory memory;
   private final AdvertisedName name;
   private final BooleanSupplier plainPortClosed;
+  private final BooleanSupplier usersOutdated;
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
   private volatile BooleanSupplier restoresIndexes = () -> false;
@@ -74,7 +75,8 @@ final class NodeHealth {
       DiskGuard disk,
       NodeMemory memory,
       AdvertisedName name,
-      BooleanSupplier plainPortClosed) {
+      BooleanSupplier plainPortClosed,
+      BooleanSupplier usersOutdated) {
     this.state = state;
     this.replicas = replicas;
     this.views = views;
@@ -86,6 +88,7 @@ final class NodeHealth {
     this.memory = memory;
     this.name = name;
     this.plainPortClosed = plainPortClosed;
+    this.usersOutdated = usersOutdated;
   }
 
   /**
@@ -160,6 +163,9 @@ final class NodeHealth {
         && !hasBeenReady()
         && peers.hasPeerThatWasReadyFirst()) {
       summary = ProtocolMessage.RESTORING_INDEXES.text();
+    }
+    if (summary.isEmpty() && usersOutdated.getAsBoolean()) {
+      summary = "has not confirmed its ACL users with the other nodes";
     }
     if (summary.isEmpty() && isUnresolved()) {
       summary = LeaderFitness.UNRESOLVED.description();

@@ -310,6 +310,9 @@ public final class RunningNode implements AutoCloseable {
         resources.push(PeriodicTasks.startCredentialReload(tls, new TokenFiles(config, secret)));
       }
       users = new LocalAclUsers(self.getId(), directory.loadUsers(), directory::saveUsers, access);
+      if (directory.membership() != null) {
+        users.markOutdated();
+      }
       MetadataMemory metadataMemory = new MetadataMemory(heap.pool());
       metadataMemory.track(users::heapBytes);
       metadataMemory.update(); // or the users would be measured as overhead, and counted twice
@@ -360,7 +363,8 @@ public final class RunningNode implements AutoCloseable {
               disk,
               memory,
               advertisedName,
-              this::isPlainPortClosed);
+              this::isPlainPortClosed,
+              users::areOutdated);
       DiskAdmission diskAdmission = new DiskAdmission(self.getName());
       evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
@@ -609,7 +613,7 @@ public final class RunningNode implements AutoCloseable {
     }
     Membership membership = clusterJoin.run();
     if (!membership.hasPlan()) {
-      users.markJoining();
+      users.markOutdated();
     }
     directory.requireComplete();
     GroupId metadataId = ReplicaRegistry.groupId(membership.getMetadataGroupId());
@@ -725,6 +729,9 @@ public final class RunningNode implements AutoCloseable {
             new ArchiveLocator(directory.path(), () -> metadata.state().getArchive())));
     ClusterContext cluster = new ClusterContext(metadataId, metadata::state, hints, client);
     rpc.joined(cluster);
+    if (users.areOutdated()) {
+      clientServer.catchUp().advance(); // Clients are waiting.
+    }
     resources.push(archive.start());
     LocalIndexes indexes =
         resources.push(clientServer.search().start(shards, directory, disk, tasks));

@@ -2,6 +2,7 @@ package io.flotilla.node.session;
 
 import io.flotilla.statemachine.acl.Denial;
 import io.flotilla.statemachine.acl.Permissions;
+import io.flotilla.statemachine.command.Command;
 import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -57,6 +58,12 @@ public interface Authenticator {
 
   /** Adds a denial to ACL LOG for a client that has no session. */
   void recordDenial(SessionContext context, Denial denial, String clientInfo);
+
+  /**
+   * Whether the command must wait, because this node may have missed a change of the users. All
+   * sessions are rechecked when that ends.
+   */
+  boolean awaitsUsers(Command command);
 
   /** The current permissions of the session's user. */
   Permissions permissions(Session session);

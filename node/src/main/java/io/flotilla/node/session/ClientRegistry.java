@@ -137,6 +137,11 @@ public final class ClientRegistry {
     List.copyOf(paused).forEach(Session::scheduleRecheck);
   }
 
+  /** Dispatches every request that waits again. */
+  public void recheckAll() {
+    all().forEach(Session::scheduleRecheck);
+  }
+
   /** Ends the pause on this node and resumes its clients. */
   public void unpause() {
     synchronized (this) {

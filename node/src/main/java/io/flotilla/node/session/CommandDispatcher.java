@@ -34,6 +34,9 @@ final class CommandDispatcher {
    */
   private static final long MAX_AHEAD_BYTES = 1 << 20;
 
+  private static final Reply OUTDATED_USERS =
+      Reply.error("LOADING This node has not loaded the cluster's ACL users yet; retry");
+
   private final Session session;
   private final SessionContext context;
   private final CommandRegistry registry;
@@ -150,6 +153,10 @@ final class CommandDispatcher {
     client.lastCommand(entry.command().fullName());
     if ((entry.target() == Target.KEYS || entry.target() == Target.SLOT)
         && !shards.route(request, entry)) {
+      return;
+    }
+    if (registry.authenticator().awaitsUsers(entry.command())) {
+      awaitUsers(request);
       return;
     }
     rejection = entry.denyOom() ? shards.growthRejection(request) : null;
@@ -284,6 +291,15 @@ final class CommandDispatcher {
   void hold(ClientRequest request, Reason reason) {
     held = request;
     waits.begin(reason);
+  }
+
+  /** Waits as long as for a leader. A redirect needs no users, so this follows the routing. */
+  private void awaitUsers(ClientRequest request) {
+    if (context.nanoTime() - request.sinceNanos() < context.settings().parkNanos()) {
+      hold(request, Reason.NO_LEADER);
+    } else {
+      reject(request, withExecAbort(request, OUTDATED_USERS));
+    }
   }
 
   private boolean isPaused(ClientRequest request) {

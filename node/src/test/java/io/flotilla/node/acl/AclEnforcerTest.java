@@ -321,12 +321,13 @@ final class AclEnforcerTest {
               }
             },
             Runnable::run);
-    late.markJoining();
-    late.follow(state.toBuilder().clearNodes().build(), new ClientRegistry());
-    assertThat(late.areUnknown()).isTrue();
-    assertThat(late.enforcedVersion()).isZero();
+    late.markOutdated();
     late.follow(state, new ClientRegistry());
-    assertThat(late.areUnknown()).isFalse();
+    assertThat(late.areOutdated()).isTrue();
+    assertThat(late.enforcedVersion()).isZero();
+    late.markCurrentAt(state.getVersion(), new ClientRegistry());
+    late.follow(state, new ClientRegistry());
+    assertThat(late.areOutdated()).isFalse();
     assertThat(late.enforcedVersion()).isEqualTo(state.getVersion());
   }
 
