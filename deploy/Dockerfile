@@ -18,7 +18,7 @@ RUN [ -d /opt/flotilla/aot ] || /opt/flotilla/bin/flotilla train || echo 'The no
 
 ENV PATH=/opt/flotilla/bin:$PATH
 # `docker exec NODE flotilla status` connects to the node in the same container.
-ENV FLOTILLA_ENDPOINTS=127.0.0.1:36379
+ENV FLOTILLA_ENDPOINTS=127.0.0.1:36379 FLOTILLA_TOKEN_FILE=/tmp/flotilla.token
 USER flotilla
 WORKDIR /var/lib/flotilla
 VOLUME /var/lib/flotilla

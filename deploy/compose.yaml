@@ -15,19 +15,32 @@ x-settings: &settings
 x-node: &node
   image: ${FLOTILLA_IMAGE:-flotilla:dev}
   environment: *settings
-  secrets: [token, password]
+  depends_on: { secrets: { condition: service_completed_successfully } }
   mem_limit: ${FLOTILLA_MEMORY:-1g}
   restart: unless-stopped
   stop_grace_period: 30s
 
 services:
-  n1: { <<: *node, hostname: n1, volumes: ["n1:/var/lib/flotilla"] }
-  n2: { <<: *node, hostname: n2, volumes: ["n2:/var/lib/flotilla"] }
-  n3: { <<: *node, hostname: n3, volumes: ["n3:/var/lib/flotilla"] }
-  n4: { <<: *node, hostname: n4, volumes: ["n4:/var/lib/flotilla"], profiles: [grown] }
+  # Stores FLOTILLA_TOKEN and FLOTILLA_PASSWORD if they are set, and otherwise generates them once.
+  secrets:
+    image: ${FLOTILLA_IMAGE:-flotilla:dev}
+    environment: { token: "${FLOTILLA_TOKEN-}", password: "${FLOTILLA_PASSWORD-}" }
+    volumes: ["secrets:/var/lib/flotilla"]
+    network_mode: none
+    healthcheck: { disable: true }
+    entrypoint: [bash, -ec]
+    command:
+      - |
+        umask 077
+        for name in token password; do
+          [ -n "$${!name}" ] || [ ! -s $$name ] || continue
+          printf %s "$${!name:-$$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')}" >next
+          sync next
+          mv next $$name
+        done
+  n1: { <<: *node, hostname: n1, volumes: ["n1:/var/lib/flotilla", "secrets:/run/secrets:ro"] }
+  n2: { <<: *node, hostname: n2, volumes: ["n2:/var/lib/flotilla", "secrets:/run/secrets:ro"] }
+  n3: { <<: *node, hostname: n3, volumes: ["n3:/var/lib/flotilla", "secrets:/run/secrets:ro"] }
+  n4: { <<: *node, hostname: n4, volumes: ["n4:/var/lib/flotilla", "secrets:/run/secrets:ro"], profiles: [grown] }
 
-volumes: { n1: {}, n2: {}, n3: {}, n4: {} }
-
-secrets:
-  token: { environment: FLOTILLA_TOKEN }
-  password: { environment: FLOTILLA_PASSWORD }
+volumes: { n1: {}, n2: {}, n3: {}, n4: {}, secrets: {} }

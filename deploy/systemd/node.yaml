@@ -3,7 +3,8 @@
 #
 # A new node waits for "flotilla init", "flotilla node add" or "flotilla node replace". To form a one-node cluster that only this host
 # can reach, start the node with this file unchanged, and run once:
-#   flotilla init 127.0.0.1:36379
+#   sudo flotilla init 127.0.0.1:36379
+# For a cluster on several hosts, "flotilla prepare" writes this file and all that it needs.
 
 node:
   # Must be unique in the cluster.
@@ -12,7 +13,6 @@ node:
   # A rack or an availability zone. The replicas of a shard are placed in different zones.
   # zone: a
 
-# For a cluster on several hosts, replace 127.0.0.1 with this host's address, and set both secrets below.
 listen:
   # Redis Cluster clients. If Redis runs on this host, choose ports that it does not use, also for raft and peer.
   client: 127.0.0.1:6379
@@ -30,6 +30,6 @@ listen:
 # client:
 #   password-file: /etc/flotilla/password
 
-# The token must be the same on all nodes. It is required unless the admin port listens on loopback.
-# admin:
-#   token-file: /etc/flotilla/token
+# The token must be the same on all nodes. The CLI finds it for root and the group flotilla.
+admin:
+  token-file: /etc/flotilla/admin.token

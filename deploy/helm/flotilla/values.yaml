@@ -44,7 +44,8 @@ advertisePodIP: false
 dnsTtlSeconds: 30
 
 auth:
-  # An existing Secret with the keys `token` and `password`, and `second-token` during a rotation. Default: the name of the StatefulSet.
+  # An existing Secret with the keys `token` and `password`, and `second-token` during a rotation.
+  # Default: the name of the StatefulSet. `helm install` generates that Secret if it does not exist.
   secretName: ""
 
 # The memory request defaults to the limit. There is no CPU limit, because a throttled leader can lose its leadership.

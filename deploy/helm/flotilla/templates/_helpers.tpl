@@ -137,7 +137,7 @@ flotilla config set maxmemory {{ . }}
     {{- $advice := "For cluster settings, use the values maxmemory, maxmemoryPolicy and localReads, or `flotilla config set`" }}
     {{- fail (printf "settings takes node settings such as log.format, and %s is none. %s" $key $advice) }}
   {{- end }}
-  {{- if regexMatch `^(node|cluster|listen|advertise|tls)\.|\.(password|token)-file$` $key }}
+  {{- if and (regexMatch `^(node|cluster|listen|advertise|tls)\.|\.(password|token)-file$` $key) (ne $key "tls.auth-clients-user") }}
     {{- fail (printf "settings must not contain %s, which the chart manages" $key) }}
   {{- end }}
 {{- end }}

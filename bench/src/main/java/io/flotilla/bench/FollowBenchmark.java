@@ -8,6 +8,7 @@ import io.flotilla.bench.server.RedisTarget;
 import io.flotilla.bench.server.Subprocesses;
 import io.flotilla.bench.server.Workspace;
 import io.flotilla.testing.launch.Launcher;
+import io.flotilla.testing.launch.UpCluster;
 import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -212,6 +213,7 @@ final class FollowBenchmark implements Callable<Integer> {
 
   private static Process start(List<String> follow, Path directory, Path log) throws IOException {
     ProcessBuilder builder = new ProcessBuilder(follow);
+    builder.environment().put("FLOTILLA_TOKEN", UpCluster.TOKEN);
     if (!follow.getFirst().equals(Launcher.path().toString())) {
       builder.environment().remove("FLOTILLA_DIST");
     }

@@ -194,6 +194,7 @@ final class InstallationTest {
     ProcessBuilder container = new ProcessBuilder("bash", entrypoint.toString());
     container.command().addAll(List.of(arguments.split(" ", -1)));
     container.environment().put("FLOTILLA_HOLD_ON_ERROR", "true");
+    container.environment().put("TMPDIR", scratch.toString());
     return container.redirectError(scratch.resolve("log").toFile()).start();
   }
 
@@ -203,6 +204,7 @@ final class InstallationTest {
         Map.of(
             "FLOTILLA_DIST", dist.toString(),
             "FLOTILLA_JAVA_HOME", scratch.resolve("jdk").toString(),
+            "TMPDIR", scratch.toString(),
             "FLOTILLA_NODE_OPTS", options);
     Script node = Script.run(scratch, environment, command);
     assertThat(node.out()).as(node.err()).contains("io.flotilla.node.Main");

@@ -13,16 +13,19 @@ import io.flotilla.cli.command.ChangeCommands;
 import io.flotilla.cli.command.CheckCommand;
 import io.flotilla.cli.command.CompletionCommand;
 import io.flotilla.cli.command.ConfigCommand;
+import io.flotilla.cli.command.ConsoleCommand;
 import io.flotilla.cli.command.DebugBundleCommand;
 import io.flotilla.cli.command.DetachCopyCommand;
 import io.flotilla.cli.command.DownCommand;
 import io.flotilla.cli.command.FollowCommand;
 import io.flotilla.cli.command.ImportCommand;
+import io.flotilla.cli.command.InitCommand;
 import io.flotilla.cli.command.LeaveCommand;
 import io.flotilla.cli.command.MembershipCommand;
 import io.flotilla.cli.command.MigrationCommand;
 import io.flotilla.cli.command.NodeCommand;
 import io.flotilla.cli.command.OperationCommands;
+import io.flotilla.cli.command.PrepareCommand;
 import io.flotilla.cli.command.ResetClocksCommand;
 import io.flotilla.cli.command.RestartCommand;
 import io.flotilla.cli.command.RestoreCommand;
@@ -85,6 +88,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(new RestartCommand(context))
             .addSubcommand(new ViewCommands.StatusCommand(context))
             .addSubcommand(new CheckCommand(context))
+            .addSubcommand(new ConsoleCommand(context))
             .addSubcommand(new ViewCommands.NodesCommand(context))
             .addSubcommand(new ViewCommands.ShardsCommand(context))
             .addSubcommand(
@@ -154,7 +158,8 @@ final class Flotilla implements Runnable {
                     .addSubcommand(new CertCommand.CreateClient(context))
                     .addSubcommand(new CertCommand.ListCertificates(context)))
             .addSubcommand(new DebugBundleCommand(context))
-            .addSubcommand(new ChangeCommands.InitCommand(context))
+            .addSubcommand(new PrepareCommand(context))
+            .addSubcommand(new InitCommand(context))
             .addSubcommand(new UnsafeRecoverCommand(context))
             .addSubcommand(new DetachCopyCommand(context))
             .addSubcommand(new TrainCommand(context))

@@ -394,6 +394,13 @@ final class CommandsTest {
     tokens.clear();
     assertThat(execute("slots", "-e", "127.0.0.1:7300")).isZero();
     assertThat(execute("init", "127.0.0.1:7300")).isZero();
+    assertThat(tokens).containsOnly("Bearer installed");
+
+    tokens.clear();
+    serve(7301, admin);
+    assertThat(execute("slots", "-e", "127.0.0.1:7301")).isZero();
+    assertThat(execute("slots", "-e", "127.0.0.1:7300,127.0.0.1:7301")).isZero();
+    assertThat(execute("init", "127.0.0.1:7301")).isZero();
     assertThat(tokens).doesNotContain("Bearer installed");
     assertThat(execute("slots", "--dir", "misspelled")).isEqualTo(ExitCode.UNREACHABLE.number());
   }

@@ -110,9 +110,11 @@ final class JsonReference {
 
       | Command | Fields |
       |---|---|
-      | `up` | `directory`, `shards`, `replicas`, `took_millis`, `console_url`, `plain_url`, `sentinel_url`, and `nodes`: a list of `name`, `pid`, `running`, `started`, `client`, `admin`, `http`, `plain`, `sentinel`, `log` |
+      | `up` | `directory`, `shards`, `replicas`, `took_millis`, `console_url`, `console_link`, `plain_url`, `sentinel_url`, and `nodes`: a list of `name`, `pid`, `running`, `started`, `client`, `admin`, `http`, `plain`, `sentinel`, `log` |
       | `down` | `directory`, and `nodes`: a list of `name`, `pid`, `state` (`stopped`, `not-running`, `killed`, `running`) |
       | `check` | `cluster_id`, `exit_code`, and `checks`: a list of `name`, `result` (`pass`, `warning`, `unknown`, `failure`, `skipped`), `manual`, and `findings`: a list of `result`, `nodes`, `detail`, `remedy` |
+      | `prepare` | `nodes`: a list of `name`, `zone`, `admin`, `directory` |
+      | `console` | `link` |
       | `restart` | `restarted`: a list of node names |
       | `node join`, `node trim` | `members`: a list of node names |
       | `cert create-ca`, `cert create-node`, `cert create-client`, `cert list` | `certificates`: a list of `file`, `use`, `state`, `not_before`, `not_after`, `subject`, `issuer`, `serial`, `key_algorithm`, `hosts` |

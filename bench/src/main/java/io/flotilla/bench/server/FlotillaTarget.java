@@ -15,8 +15,6 @@ import io.flotilla.testing.launch.Listener;
 import io.flotilla.testing.launch.NodeByNodeCluster;
 import io.flotilla.testing.launch.UpCluster;
 import io.flotilla.testing.redis.RespSocket;
-import io.grpc.Grpc;
-import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
 import io.grpc.StatusRuntimeException;
 import java.io.IOException;
@@ -54,7 +52,7 @@ public final class FlotillaTarget implements Target {
     cluster.setTimeout(TIMEOUT);
     for (int node = 0; node < nodes; node++) {
       String admin = cluster.address(node, Listener.ADMIN);
-      channels.add(Grpc.newChannelBuilder(admin, InsecureChannelCredentials.create()).build());
+      channels.add(AdminChannels.to(admin));
     }
   }
 

@@ -16,7 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("cluster")
 final class CheckCommandTest {
   /** These depend on the host, or fail on every cluster that {@code flotilla up} starts. */
-  private static final String ACCEPTED = "zones,memory,disk,fsync,open-files,mappings,tls,token";
+  private static final String ACCEPTED = "zones,memory,disk,fsync,open-files,mappings,tls";
 
   @Test
   void remediesTakeEffectAndDeadNodeIsUnknown(@TempDir Path archive) throws IOException {
@@ -31,7 +31,7 @@ final class CheckCommandTest {
               "open-files .* the limit is [1-9]\\d+; the node needs 1\\d{4}, and maxclients")
           .containsPattern("tls +failure +n1,n2,n3 +tls.clients is off, tls.nodes is off")
           .containsPattern("passwords +failure +n1,n2,n3 +no password for 1 user")
-          .containsPattern("token +failure")
+          .containsPattern("token +pass")
           .containsPattern("backup +failure");
 
       assertThat(cluster.flotilla("archive", "start", archive.toString()).exitCode()).isZero();

@@ -22,7 +22,9 @@ import io.grpc.ConnectivityState;
 import io.grpc.Grpc;
 import io.grpc.InsecureChannelCredentials;
 import io.grpc.ManagedChannel;
+import io.grpc.Metadata;
 import io.grpc.StatusRuntimeException;
+import io.grpc.stub.MetadataUtils;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -175,8 +177,13 @@ public final class ProcessCluster implements AutoCloseable {
       }
       channel.shutdown();
     }
+    Metadata headers = new Metadata();
+    headers.put(
+        Metadata.Key.of("authorization", Metadata.ASCII_STRING_MARSHALLER),
+        "Bearer " + UpCluster.TOKEN);
     return Grpc.newChannelBuilder(
             "127.0.0.1:" + adminPort(node), InsecureChannelCredentials.create())
+        .intercept(MetadataUtils.newAttachHeadersInterceptor(headers))
         .build();
   }
 

@@ -6,6 +6,7 @@ import io.flotilla.testing.TestPorts;
 import io.flotilla.testing.TestTimeouts;
 import java.io.File;
 import java.io.IOException;
+import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -66,7 +67,7 @@ final class Browser implements AutoCloseable {
 
   /** Opens a console without a token, whatever this tab has stored. */
   void openLoggedOut(String url) {
-    open(url + "health/live");
+    open(URI.create(url).resolve("health/live").toString());
     Object unused = script("sessionStorage.clear()");
     open(url);
   }

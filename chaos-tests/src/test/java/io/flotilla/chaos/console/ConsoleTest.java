@@ -78,6 +78,17 @@ final class ConsoleTest {
   }
 
   @Test
+  void linkOfTheCliOpensTheConsoleAndLeavesNoTokenInTheAddress() {
+    String link = cluster.flotilla("console").output().strip();
+    assertThat(link).startsWith(cluster.consoleUrl(1)).doesNotContain(ZonedCluster.TOKEN);
+
+    browser.openLoggedOut(link);
+
+    awaitText("#verdict", ": ok");
+    assertThat(browser.script("return location.href")).isEqualTo(cluster.consoleUrl(1));
+  }
+
+  @Test
   void zonesAreShownAsText() {
     browser.logIn(cluster.consoleUrl(2));
     assertThat(browser.texts(".zone bdi")).containsExactly(IMAGE_ZONE, "<script>", "zürich");

@@ -162,7 +162,7 @@ final class CertificateAuthority {
     return new Credential(sign(builder, own.key()), keys.getPrivate());
   }
 
-  private static GeneralName hostName(String host) {
+  static GeneralName hostName(String host) {
     String address = host.replaceFirst("^\\[(.*)]$", "$1");
     if (IPAddress.isValid(address)) {
       if (address.matches("[0.:]+")) {

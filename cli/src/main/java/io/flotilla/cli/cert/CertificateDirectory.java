@@ -24,6 +24,11 @@ import java.util.stream.Stream;
  * a client could connect to the Raft port.
  */
 public final class CertificateDirectory {
+  public static final int CA_DAYS = 3650;
+
+  /** The longest lifetime that macOS and iOS accept for a server's certificate. */
+  public static final int CERTIFICATE_DAYS = 824;
+
   /** Part of a file name, and within X.509's limit of 64 characters for a common name. */
   private static final Pattern NAME = Pattern.compile("\\w[\\w.@-]{0,63}");
 
@@ -44,6 +49,20 @@ public final class CertificateDirectory {
 
   public Pair clientCa() {
     return pair("client-ca");
+  }
+
+  /** Returns the first of n1, n2 and so on that has no certificate. */
+  public String unusedNodeName() {
+    int number = 1;
+    while (Files.exists(pair("node.n" + number).certificate())) {
+      number++;
+    }
+    return "n" + number;
+  }
+
+  /** Fails unless a certificate can name this host. */
+  public static void requireValidHost(String host) {
+    var unused = CertificateAuthority.hostName(host);
   }
 
   private Pair pair(String name) {

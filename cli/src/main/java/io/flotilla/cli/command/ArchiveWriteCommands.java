@@ -77,25 +77,31 @@ public final class ArchiveWriteCommands {
               .setRetainMillis(retain.toMillis())
               .build();
       try (AdminSession session = connection.open(context)) {
-        ArchiveStatus status =
-            longCall(
-                session, connection.timeout(DEFAULT_TIMEOUT), true, stub -> stub.start(request));
-        if (status.getLastBaseMillis() == 0) {
-          context
-              .err()
-              .println(
-                  "Archiving is on. Waiting for the first base, which continues if you interrupt this command.");
-          context.err().flush();
-          status = awaitFirstBase(session);
-        }
-        show(this, status);
+        show(this, start(this, session, request));
         return ExitCode.OK.number();
       }
     }
 
-    private ArchiveStatus awaitFirstBase(AdminSession session) {
+    /** Returns once the archive has a base. */
+    static ArchiveStatus start(
+        ClusterCommand command, AdminSession session, StartArchiveRequest request) {
+      ArchiveStatus status =
+          longCall(
+              session,
+              command.connection.timeout(DEFAULT_TIMEOUT),
+              true,
+              stub -> stub.start(request));
+      if (status.getLastBaseMillis() != 0) {
+        return status;
+      }
+      command
+          .context
+          .err()
+          .println(
+              "Archiving is on. Waiting for the first base, which continues if you interrupt this command.");
+      command.context.err().flush();
       try {
-        return sync(this, session, false);
+        return sync(command, session, false);
       } catch (CliException e) {
         throw new CliException(
             ExitCode.INCOMPLETE, "no-base", "The first base is not complete: " + e.getMessage(), e);

@@ -26,11 +26,6 @@ import tools.jackson.databind.node.JsonNodeFactory;
 /** {@code flotilla cert}. */
 @Command(name = "cert", description = "Create and inspect TLS certificates. Needs no cluster.")
 public final class CertCommand {
-  private static final int CA_DAYS = 3650;
-
-  /** The longest lifetime that macOS and iOS accept for a server's certificate. */
-  private static final int CERTIFICATE_DAYS = 824;
-
   private static final int MAX_DAYS = 36_500;
 
   /** The options and output of all subcommands. */
@@ -77,9 +72,9 @@ public final class CertCommand {
         paramLabel = "N",
         description =
             "Lifetime in days. Default: "
-                + CA_DAYS
+                + CertificateDirectory.CA_DAYS
                 + " for a CA, otherwise "
-                + CERTIFICATE_DAYS
+                + CertificateDirectory.CERTIFICATE_DAYS
                 + ". A certificate never outlives its CA.")
     private @Nullable Integer days;
 
@@ -116,7 +111,7 @@ public final class CertCommand {
     @Override
     public Integer call() throws GeneralSecurityException, IOException {
       CertificateDirectory directory = directory();
-      directory.createAuthorities(key.type, key.lifetime(CA_DAYS));
+      directory.createAuthorities(key.type, key.lifetime(CertificateDirectory.CA_DAYS));
       return show(
           List.of(directory.nodeCa().certificate(), directory.clientCa().certificate()),
           """
@@ -143,7 +138,13 @@ public final class CertCommand {
     }
 
     Pair issue(List<String> hosts) throws GeneralSecurityException, IOException {
-      return directory().issue(name, hosts, key.type, key.lifetime(CERTIFICATE_DAYS), overwrite);
+      return directory()
+          .issue(
+              name,
+              hosts,
+              key.type,
+              key.lifetime(CertificateDirectory.CERTIFICATE_DAYS),
+              overwrite);
     }
   }
 

@@ -2,12 +2,8 @@ package io.flotilla.cli.command;
 
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
-import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
-import io.flotilla.cli.client.HostPort;
 import io.flotilla.proto.admin.ClusterStatus;
-import io.flotilla.proto.admin.InitRequest;
-import io.flotilla.proto.admin.InitResponse;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.admin.ShardVerification;
 import io.flotilla.proto.admin.SnapshotResult;
@@ -48,76 +44,6 @@ public final class ChangeCommands {
     long bytes =
         status.getNodesList().stream().mapToLong(NodeStatus::getHeapUsedBytes).max().orElse(0);
     return WALK_TIMEOUT_PER_GIBIBYTE.multipliedBy(1 + (bytes >> 30));
-  }
-
-  /** {@code flotilla init}. */
-  @Command(
-      name = "init",
-      description = {
-        "Initialize a new cluster from running nodes that have not joined one.",
-        "Running it again with the same nodes prints the existing cluster. Not needed"
-            + " with `flotilla up`."
-      })
-  public static final class InitCommand extends ClusterCommand {
-    private static final Duration TIMEOUT = Duration.ofSeconds(60);
-
-    @Parameters(
-        arity = "1..*",
-        split = COMMA,
-        splitSynopsisLabel = ",",
-        paramLabel = "HOST:PORT",
-        description = "Admin endpoints of all initial nodes.")
-    private List<HostPort> admins = new ArrayList<>();
-
-    @Option(
-        names = "--shards",
-        paramLabel = "M",
-        description =
-            "Number of shards. Default: the first node's cluster.shards, or else one per node, or one if the nodes have plain ports.")
-    private int shards;
-
-    @Option(
-        names = "--replicas",
-        paramLabel = "R",
-        description =
-            "Replicas per shard. Default: the first node's cluster.replicas, or 3; at most one per node.")
-    private int replicas;
-
-    public InitCommand(CliContext context) {
-      super(context);
-    }
-
-    @Override
-    public Integer call() {
-      if (shards < 0 || replicas < 0) {
-        throw new CliException(
-            ExitCode.USAGE, "bad-count", "--shards and --replicas must be at least 1.");
-      }
-      InitRequest request =
-          InitRequest.newBuilder()
-              .addAllAdmins(admins.stream().map(HostPort::toEndpoint).toList())
-              .setShards(shards)
-              .setReplicas(replicas)
-              .build();
-      try (AdminSession session = connection.openArgument(context, admins.getFirst(), TIMEOUT)) {
-        if (admins.size() > 1 && !output.json()) {
-          context.err().println("Waiting for all " + admins.size() + " nodes to respond.");
-          context.err().flush();
-        }
-        InitResponse response = session.change(s -> s.init(request));
-        ViewCommands.show(
-            context,
-            output,
-            response,
-            p ->
-                "Cluster "
-                    + response.getClusterId()
-                    + " initialized with "
-                    + response.getNodeIdsCount()
-                    + " nodes.\n");
-        return ExitCode.OK.number();
-      }
-    }
   }
 
   /** {@code flotilla transfer-leader}. */

@@ -6,10 +6,9 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
-import io.flotilla.cli.local.InstalledNode;
+import io.flotilla.cli.local.ClusterFiles;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
-import io.flotilla.cli.local.LocalTls;
 import io.flotilla.cli.local.NodePlan;
 import io.grpc.ChannelCredentials;
 import io.grpc.ManagedChannel;
@@ -19,11 +18,13 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
-import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.function.Function;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -39,7 +40,7 @@ final class ConnectionOptions {
       paramLabel = "HOST:PORT",
       description =
           "Admin endpoint of any node. Repeatable or comma-separated; the first node to respond is used."
-              + " Default: FLOTILLA_ENDPOINTS (comma-separated), the local cluster in --dir, or"
+              + " Default: FLOTILLA_ENDPOINTS (comma-separated), the cluster in --dir, or"
               + " the node of /etc/flotilla/node.yaml.")
   private List<HostPort> endpoints = new ArrayList<>();
 
@@ -47,9 +48,9 @@ final class ConnectionOptions {
       names = "--token",
       paramLabel = "TOKEN",
       description =
-          "Admin token, if the cluster requires one. Default: FLOTILLA_TOKEN, or the"
-              + " contents of the file named by FLOTILLA_SET_ADMIN_TOKEN_FILE (as in a node's"
-              + " container).")
+          "Admin token. Default: FLOTILLA_TOKEN; the file in FLOTILLA_SET_ADMIN_TOKEN_FILE or"
+              + " FLOTILLA_TOKEN_FILE; or the token of the nodes in --dir or /etc/flotilla, if they are"
+              + " the ones addressed.")
   private @Nullable String token;
 
   @Option(
@@ -63,7 +64,7 @@ final class ConnectionOptions {
       names = "--dir",
       paramLabel = "DIR",
       description =
-          "Directory of a local cluster created by `flotilla up`. Default: FLOTILLA_DIR,"
+          "Directory that `flotilla up` or `flotilla prepare` created. Default: FLOTILLA_DIR,"
               + " or .flotilla.")
   private @Nullable String directory;
 
@@ -72,10 +73,10 @@ final class ConnectionOptions {
       paramLabel = "FILE",
       description =
           "Connect with TLS and verify nodes against the CA certificates in this PEM"
-              + " file. Default: FLOTILLA_CACERT, the CA of a local cluster that requires TLS, or no TLS.")
+              + " file. Default: FLOTILLA_CACERT, the CA of the nodes in --dir or /etc/flotilla if they require TLS, or no TLS.")
   private @Nullable String caFile;
 
-  private boolean endpointInArguments;
+  private List<HostPort> argument = List.of();
 
   /** Opens a session with the first node that responds. */
   AdminSession open(CliContext context) {
@@ -94,31 +95,26 @@ final class ConnectionOptions {
         List.of(endpoint), token(context), timeout(defaultTimeout), channels(context));
   }
 
-  /** Opens a session with a node of any cluster, which must not get the installed node's token. */
+  /** Opens a session with a node of any cluster, which gets no other cluster's token. */
   AdminSession openArgument(CliContext context, HostPort endpoint, Duration defaultTimeout) {
-    endpointInArguments = true;
+    argument = List.of(endpoint);
     return open(context, endpoint, defaultTimeout);
   }
 
   private Function<HostPort, ManagedChannel> channels(CliContext context) {
-    boolean local =
-        endpoints.isEmpty()
-            && (directory != null
-                || context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "").isBlank());
-    InstalledNode installed = installedNode(context);
-    return installed != null
-        ? channels(context, caFile(context, installed), null)
-        : channels(context, caFile, local ? localCluster(context) : null);
+    return channels(context, caFile, files(context));
   }
 
-  /** Uses the CA of the option, the environment or the local cluster, in that order. */
-  static Function<HostPort, ManagedChannel> channels(
-      CliContext context, @Nullable String caFile, @Nullable LocalCluster local) {
+  private static String caFile(CliContext context, @Nullable String option, ClusterFiles files) {
     String file =
-        caFile == null ? context.environment().getOrDefault("FLOTILLA_CACERT", "") : caFile;
-    if (file.isBlank() && local != null) {
-      file = LocalTls.caFile(local, context.environment());
-    }
+        option == null ? context.environment().getOrDefault("FLOTILLA_CACERT", "") : option;
+    return file.isBlank() ? files.caFile(context.environment()) : file;
+  }
+
+  /** Uses the CA of the option, the environment or the nodes' files, in that order. */
+  static Function<HostPort, ManagedChannel> channels(
+      CliContext context, @Nullable String caFile, ClusterFiles files) {
+    String file = caFile(context, caFile, files);
     if (file.isBlank()) {
       return context.channels();
     }
@@ -141,10 +137,25 @@ final class ConnectionOptions {
   }
 
   String token(CliContext context) {
-    String raw = token == null ? context.environment().get("FLOTILLA_TOKEN") : token;
-    if (raw == null) {
-      raw = tokenOfNode(context);
-    }
+    return token(context, token, files(context), isLocalCluster(context));
+  }
+
+  /**
+   * Returns the token of the option, the environment or the nodes' files.
+   *
+   * @param prefersFiles for a local cluster, whose token a user has no reason to export
+   */
+  static String token(
+      CliContext context, @Nullable String option, ClusterFiles files, boolean prefersFiles) {
+    Map<String, String> environment = context.environment();
+    String raw =
+        Optional.ofNullable(option)
+            .or(() -> firstLine(context, prefersFiles ? "FLOTILLA_SET_ADMIN_TOKEN_FILE" : ""))
+            .or(() -> Optional.of(prefersFiles ? files.token() : "").filter(own -> !own.isEmpty()))
+            .or(() -> Optional.ofNullable(environment.get("FLOTILLA_TOKEN")))
+            .or(() -> firstLine(context, "FLOTILLA_SET_ADMIN_TOKEN_FILE"))
+            .or(() -> firstLine(context, "FLOTILLA_TOKEN_FILE"))
+            .orElseGet(files::token);
     // A token read from a file saved on Windows may have a leading BOM and a trailing CR.
     String cleaned = raw.replace("\ufeff", "").strip();
     if (!cleaned.chars().allMatch(c -> c >= ' ' && c < 0x7f)) {
@@ -156,20 +167,14 @@ final class ConnectionOptions {
     return cleaned;
   }
 
-  /**
-   * Reads the token file of a node configured by the same environment, as in its container, or of
-   * the installed node.
-   */
-  private String tokenOfNode(CliContext context) {
-    String file = context.environment().getOrDefault("FLOTILLA_SET_ADMIN_TOKEN_FILE", "");
-    if (file.isBlank()) {
-      InstalledNode installed = installedNode(context);
-      return installed == null ? "" : installed.token();
-    }
-    try (Stream<String> lines = Files.lines(context.workingDirectory().resolve(file.strip()))) {
-      return lines.findFirst().orElse("");
+  /** Reads the file that a variable names. Without it, the node reports that it needs a token. */
+  private static Optional<String> firstLine(CliContext context, String variable) {
+    String file = context.environment().getOrDefault(variable, "").strip();
+    try (Stream<String> lines =
+        file.isEmpty() ? Stream.empty() : Files.lines(context.workingDirectory().resolve(file))) {
+      return lines.findFirst();
     } catch (IOException | UncheckedIOException | InvalidPathException e) {
-      return ""; // the node will report that a token is required
+      return Optional.empty();
     }
   }
 
@@ -182,24 +187,16 @@ final class ConnectionOptions {
    * Returns the endpoints from the options, the environment or the local cluster, in that order.
    */
   List<HostPort> endpoints(CliContext context) {
-    if (!endpoints.isEmpty()) {
-      return endpoints;
-    }
-    String configured = context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "");
-    if (!configured.isBlank() && directory == null) {
-      try {
-        return HostPort.parseList(configured);
-      } catch (IllegalArgumentException e) {
-        throw new CliException(
-            ExitCode.USAGE, "bad-endpoints", "FLOTILLA_ENDPOINTS: " + e.getMessage() + ".", e);
-      }
-    }
-    InstalledNode installed = installedNode(context);
-    if (installed != null) {
-      return List.of(installed.adminEndpoint(!caFile(context, installed).isBlank()));
+    List<HostPort> named = namedEndpoints(context);
+    if (!named.isEmpty()) {
+      return named;
     }
     LocalClusterPlan plan = localCluster(context).read();
-    if (plan == null) {
+    if (plan != null) {
+      return plan.nodes().stream().map(NodePlan::adminEndpoint).toList();
+    }
+    ClusterFiles files = files(context);
+    if (files.nodes().isEmpty()) {
       throw new CliException(
           ExitCode.UNREACHABLE,
           "no-cluster-named",
@@ -208,30 +205,53 @@ final class ConnectionOptions {
               + ". Set an admin endpoint with --endpoint HOST:PORT or FLOTILLA_ENDPOINTS, or"
               + " run `flotilla up`.");
     }
-    return plan.nodes().stream().map(NodePlan::adminEndpoint).toList();
+    return files.endpoints(!caFile(context, caFile, files).isBlank());
+  }
+
+  private List<HostPort> namedEndpoints(CliContext context) {
+    if (!argument.isEmpty()) {
+      return argument;
+    }
+    if (!endpoints.isEmpty() || directory != null) {
+      return endpoints;
+    }
+    try {
+      return HostPort.parseList(context.environment().getOrDefault("FLOTILLA_ENDPOINTS", ""));
+    } catch (IllegalArgumentException e) {
+      throw new CliException(
+          ExitCode.USAGE, "bad-endpoints", "FLOTILLA_ENDPOINTS: " + e.getMessage() + ".", e);
+    }
   }
 
   boolean hasTimeout() {
     return timeout != null;
   }
 
-  /** Returns this host's node, unless anything else names a cluster. */
-  private @Nullable InstalledNode installedNode(CliContext context) {
-    Path file = context.nodeFile();
-    boolean named =
-        !endpoints.isEmpty()
-            || endpointInArguments
-            || directory != null
-            || context.environment().containsKey("FLOTILLA_DIR")
-            || !context.environment().getOrDefault("FLOTILLA_ENDPOINTS", "").isBlank();
-    return file == null || named || localCluster(context).read() != null
-        ? null
-        : InstalledNode.find(file);
+  private boolean isLocalCluster(CliContext context) {
+    return namedEndpoints(context).isEmpty() && localCluster(context).read() != null;
   }
 
-  private String caFile(CliContext context, InstalledNode installed) {
-    String given =
-        caFile == null ? context.environment().getOrDefault("FLOTILLA_CACERT", "") : caFile;
-    return given.isBlank() ? installed.caFile() : given;
+  /** Returns this host's files of the cluster that the command addresses. */
+  private ClusterFiles files(CliContext context) {
+    Supplier<ClusterFiles> inDirectory =
+        () -> ClusterFiles.inDirectory(LocalCluster.directory(context, directory));
+    Supplier<ClusterFiles> installed =
+        () -> ClusterFiles.of(Stream.ofNullable(context.nodeFile()).toList());
+    List<HostPort> named = namedEndpoints(context);
+    if (named.isEmpty() || directory != null) {
+      ClusterFiles local = inDirectory.get();
+      boolean isNamed = directory != null || context.environment().containsKey("FLOTILLA_DIR");
+      return isNamed || !local.nodes().isEmpty() ? local : installed.get();
+    }
+    return ifAt(named, inDirectory).or(() -> ifAt(named, installed)).orElse(ClusterFiles.NONE);
+  }
+
+  /** Files that are unusable must not fail a command for another cluster. */
+  private static Optional<ClusterFiles> ifAt(List<HostPort> named, Supplier<ClusterFiles> files) {
+    try {
+      return Optional.of(files.get()).filter(each -> each.includes(named));
+    } catch (CliException e) {
+      return Optional.empty();
+    }
   }
 }

@@ -5,8 +5,10 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.client.HostPort;
+import io.flotilla.cli.local.ClusterFiles;
 import io.flotilla.cli.local.LocalCluster;
 import io.flotilla.cli.local.LocalClusterPlan;
+import io.flotilla.cli.local.LocalToken;
 import io.flotilla.cli.local.NodePlan;
 import io.flotilla.cli.local.NodeProcess;
 import io.flotilla.cli.local.PlainUrls;
@@ -149,7 +151,7 @@ public final class UpCommand implements Callable<Integer> {
   @Option(
       names = "--token",
       paramLabel = "TOKEN",
-      description = "Admin token, if the cluster requires one. Default: FLOTILLA_TOKEN.")
+      description = "Admin token. Default: the nodes' own, which this command creates.")
   private @Nullable String token;
 
   @Option(
@@ -186,6 +188,12 @@ public final class UpCommand implements Callable<Integer> {
     try (LocalCluster.Lock lock = cluster.lock()) {
       LocalClusterPlan saved = cluster.read();
       boolean fresh = saved == null;
+      if (fresh && !files().nodes().isEmpty()) {
+        throw new CliException(
+            ExitCode.USAGE,
+            "other-plan",
+            cluster.directory() + " belongs to `flotilla prepare`. Choose another --dir.");
+      }
       LocalClusterPlan plan = saved == null ? newPlan() : checkNoConflicts(saved, cluster);
       if (plain && !plan.hasPlainPorts()) {
         plan = addPlainPorts(cluster, plan);
@@ -200,9 +208,12 @@ public final class UpCommand implements Callable<Integer> {
                 running.stream().map(Running::node).toList(), plan.shards(), plan.replicas());
         cluster.change(plan, List.of());
       }
+      if (exited.isEmpty() && tokenOf(cluster).beginAdding()) {
+        exited = addToken(launcher, cluster, running);
+      }
       for (int i = 0; plain && i < running.size() && exited.isEmpty(); i++) {
         if (!statusOf(running.get(i).node).hasSentinel()) {
-          running.set(i, restart(launcher, cluster, running.get(i)));
+          running.set(i, restart(launcher, cluster, running.get(i), context.environment()));
           exited = awaitServing(cluster, running, false);
         }
       }
@@ -253,15 +264,40 @@ public final class UpCommand implements Callable<Integer> {
     } else if (found.isEmpty()) {
       cluster.prepareStart(plan);
     }
+    tokenOf(cluster).prepareStart(!found.isEmpty());
     List<Running> running = new ArrayList<>();
     for (NodePlan node : plan.nodes()) {
       ProcessHandle process = found.get(node);
       running.add(
           process == null
-              ? new Running(node, start(launcher, cluster, node), true)
+              ? new Running(
+                  node, start(launcher, cluster, node, tokenOf(cluster).startEnvironment()), true)
               : new Running(node, process, false));
     }
     return running;
+  }
+
+  private LocalToken tokenOf(LocalCluster cluster) {
+    return new LocalToken(cluster, context.environment());
+  }
+
+  /** Restarts each node so that it has the token, and again so that it requires it. */
+  private List<Running> addToken(Path launcher, LocalCluster cluster, List<Running> running)
+      throws InterruptedException {
+    context.err().println("The cluster has no admin token. Restarting each node twice to add one.");
+    context.err().flush();
+    for (Map<String, String> environment :
+        List.of(tokenOf(cluster).startEnvironment(), context.environment())) {
+      for (int i = 0; i < running.size(); i++) {
+        running.set(i, restart(launcher, cluster, running.get(i), environment));
+        List<Running> exited = awaitServing(cluster, running, false);
+        if (!exited.isEmpty()) {
+          return exited;
+        }
+      }
+    }
+    tokenOf(cluster).finishAdding();
+    return List.of();
   }
 
   /** Adds the ports of {@code --plain} to the files of an existing cluster. */
@@ -278,7 +314,8 @@ public final class UpCommand implements Callable<Integer> {
   }
 
   /** Stops a node gracefully and starts it again, so that it reads its configuration. */
-  private Running restart(Path launcher, LocalCluster cluster, Running old)
+  private Running restart(
+      Path launcher, LocalCluster cluster, Running old, Map<String, String> environment)
       throws InterruptedException {
     old.process.destroy();
     long deadline = System.nanoTime() + STOP_TIMEOUT.toNanos();
@@ -296,7 +333,7 @@ public final class UpCommand implements Callable<Integer> {
     }
     rejectTakenPorts(
         Ports.inUseAfterWait(List.of(old.node)), "Stop that process, then run this command again.");
-    return new Running(old.node, start(launcher, cluster, old.node), true);
+    return new Running(old.node, start(launcher, cluster, old.node, environment), true);
   }
 
   /** Returns the node's last known status, which is empty if it is not a member. */
@@ -335,12 +372,16 @@ public final class UpCommand implements Callable<Integer> {
   }
 
   private AdminSession open(List<NodePlan> targets, Duration callTimeout) {
+    ClusterFiles files = files();
     return AdminSession.open(
         targets.stream().map(NodePlan::adminEndpoint).toList(),
-        token == null ? context.environment().getOrDefault("FLOTILLA_TOKEN", "") : token,
+        ConnectionOptions.token(context, token, files, true),
         callTimeout,
-        ConnectionOptions.channels(
-            context, caFile, LocalCluster.at(LocalCluster.directory(context, directory))));
+        ConnectionOptions.channels(context, caFile, files));
+  }
+
+  private ClusterFiles files() {
+    return ClusterFiles.inDirectory(LocalCluster.directory(context, directory));
   }
 
   /**
@@ -444,13 +485,14 @@ public final class UpCommand implements Callable<Integer> {
     }
   }
 
-  private ProcessHandle start(Path launcher, LocalCluster cluster, NodePlan node) {
+  private static ProcessHandle start(
+      Path launcher, LocalCluster cluster, NodePlan node, Map<String, String> environment) {
     return NodeProcess.start(
             launcher,
             cluster.configurationOf(node),
             cluster.logOf(node),
             cluster.pidFileOf(node),
-            context.environment())
+            environment)
         .toHandle();
   }
 
@@ -467,7 +509,7 @@ public final class UpCommand implements Callable<Integer> {
     Set<String> positions = new HashSet<>();
     long servingSince = 0;
     long unjoinedSince = 0;
-    try (ReadinessProbe probe = new ReadinessProbe()) {
+    try (ReadinessProbe probe = new ReadinessProbe(tokenOf(cluster).isBeingAdded())) {
       while (System.nanoTime() < deadline) {
         exited = running.stream().filter(r -> !r.process.isAlive()).toList();
         if (exited.size() == running.size() || (fresh && !exited.isEmpty())) {
@@ -543,6 +585,7 @@ public final class UpCommand implements Callable<Integer> {
   private final class ReadinessProbe implements AutoCloseable {
     private static final Duration RPC_TIMEOUT = Duration.ofSeconds(5);
 
+    private final boolean asksFirstNode;
     private @Nullable AdminSession session;
 
     /**
@@ -558,6 +601,10 @@ public final class UpCommand implements Callable<Integer> {
      */
     private List<String> unjoined = List.of();
 
+    ReadinessProbe(boolean asksFirstNode) {
+      this.asksFirstNode = asksFirstNode;
+    }
+
     List<String> problems(List<Running> alive) {
       List<String> closed =
           session != null
@@ -572,7 +619,14 @@ public final class UpCommand implements Callable<Integer> {
       try {
         AdminSession open = session;
         if (open == null) {
-          open = open(alive.stream().map(Running::node).toList(), RPC_TIMEOUT);
+          // While a token is added, only the nodes that have it reach all others.
+          open =
+              open(
+                  alive.stream()
+                      .map(Running::node)
+                      .limit(asksFirstNode ? 1 : alive.size())
+                      .toList(),
+                  RPC_TIMEOUT);
           session = open;
         }
         ClusterStatus status = open.query(s -> s.status(StatusRequest.getDefaultInstance()));
@@ -689,7 +743,15 @@ public final class UpCommand implements Callable<Integer> {
                     r.node, statusOf(r.node), r.process.pid(), r.started, !exited.contains(r)))
             .toList();
     PlainUrls urls = plainUrls(running.stream().filter(r -> !exited.contains(r)).toList());
-    new UpReport(cluster, plan, lastStatus, rows, urls, tookMillis).print(context, output);
+    new UpReport(
+            cluster,
+            plan,
+            lastStatus,
+            rows,
+            urls,
+            ConnectionOptions.token(context, token, files(), true),
+            tookMillis)
+        .print(context, output);
   }
 
   private PlainUrls plainUrls(List<Running> alive) {

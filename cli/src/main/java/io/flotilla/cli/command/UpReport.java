@@ -24,6 +24,7 @@ record UpReport(
     ClusterStatus status,
     List<Node> nodes,
     PlainUrls urls,
+    String token,
     long tookMillis) {
   /** The feature level from which plain clients are served. */
   private static final int PLAIN_CLIENTS_LEVEL = 3;
@@ -51,7 +52,7 @@ record UpReport(
         shards() == 1 ? "shard" : "shards",
         tookMillis / 1000.0,
         plan.port());
-    out.println("Console:          " + consoleUrl());
+    out.println("Console:          " + ConsoleCommand.link(consoleUrl(), token));
     printPlainUrls(out);
     out.flush();
   }
@@ -63,7 +64,7 @@ record UpReport(
   /** Returns the console of the first running node; a serving cluster has one. */
   private String consoleUrl() {
     Node node = nodes.stream().filter(Node::running).findFirst().orElseThrow();
-    return (node.status.getHttpTls() ? "https://" : "http://") + node.plan.httpEndpoint() + "/";
+    return ConsoleCommand.url(node.plan.httpEndpoint(), node.status.getHttpTls());
   }
 
   private ObjectNode json() {
@@ -73,6 +74,7 @@ record UpReport(
     root.put("replicas", plan.replicas());
     root.put("took_millis", tookMillis);
     root.put("console_url", consoleUrl());
+    root.put("console_link", ConsoleCommand.link(consoleUrl(), token));
     root.put("plain_url", urls.plain().isEmpty() ? null : urls.plain());
     root.put("sentinel_url", urls.sentinel().isEmpty() ? null : urls.sentinel());
     ArrayNode array = root.putArray("nodes");

@@ -36,6 +36,7 @@ import tools.jackson.databind.node.ObjectNode;
  *   cluster.json      the plan; written last, so its presence means setup is complete
  *   lock              held while `up` or `down` is running
  *   n1/node.yaml      the node's configuration
+ *   n1/admin.token    the cluster's token, which only the owner can read
  *   n1/node.log       the process's output
  *   n1/node.pid       the most recently started process
  *   n1/data/          the node's data directory

@@ -230,12 +230,20 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
               yaml.append("  ")
                   .append(setting, section.length() + 1, equals)
                   .append(": ")
-                  .append(quoted(setting.substring(equals + 1)))
+                  .append(quoted(valueOf(setting)))
                   .append('\n');
             }
           }
         });
     return yaml.toString();
+  }
+
+  /** A relative path would mean the node's directory there, and not the current one. */
+  private static String valueOf(String setting) {
+    String value = setting.substring(setting.indexOf('=') + 1);
+    return setting.matches("[^=]*-file=[^/~$].*")
+        ? Path.of(value).toAbsolutePath().toString()
+        : value;
   }
 
   private String clusterSection() {
@@ -282,7 +290,7 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
   }
 
   /** Quotes text as a YAML scalar. */
-  private static String quoted(String text) {
+  static String quoted(String text) {
     return "'" + text.replace("'", "''") + "'";
   }
 }

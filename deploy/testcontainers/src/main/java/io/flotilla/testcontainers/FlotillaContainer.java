@@ -3,6 +3,7 @@ package io.flotilla.testcontainers;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.github.dockerjava.api.command.InspectContainerResponse;
+import java.io.IOException;
 import java.net.URLEncoder;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
@@ -115,9 +116,18 @@ public final class FlotillaContainer extends GenericContainer<FlotillaContainer>
     return redisUrl(CLUSTER_PORT);
   }
 
-  /** Returns the URL of the console. Append {@code /metrics} for the metrics. */
+  /** Returns the URL of the HTTP port. Append {@code /metrics} for the metrics. */
   public String getHttpUrl() {
     return "http://" + mappedAddress(HTTP_PORT);
+  }
+
+  /** Returns a link that opens the console without asking for a token. */
+  public String getConsoleUrl() throws IOException, InterruptedException {
+    ExecResult result = execInContainer("flotilla", "console");
+    if (result.getExitCode() != 0) {
+      throw new IOException(result.getStderr());
+    }
+    return getHttpUrl() + result.getStdout().strip().replaceFirst("^https?://[^/]*", "");
   }
 
   @Override

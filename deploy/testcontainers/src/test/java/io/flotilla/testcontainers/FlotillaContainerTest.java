@@ -57,7 +57,7 @@ final class FlotillaContainerTest {
   }
 
   @Test
-  void plainClientsUseAnyKeysAndDatabases() throws IOException {
+  void plainClientsUseAnyKeysAndDatabases() throws IOException, InterruptedException {
     try (FlotillaContainer flotilla = container()) {
       flotilla.start();
 
@@ -72,6 +72,7 @@ final class FlotillaContainerTest {
           URI.create(flotilla.getHttpUrl() + "/metrics").toURL().openStream()) {
         assertThat(metrics).asString(UTF_8).contains("flotilla_ready");
       }
+      assertThat(flotilla.getConsoleUrl()).startsWith(flotilla.getHttpUrl() + "/#token=");
     }
   }
 

@@ -262,7 +262,8 @@ public final class ConfigKeys {
               "admin.token-file",
               "",
               "File whose first line is the token required for admin calls. The token must be"
-                  + " the same on all nodes. If empty, no token is required.",
+                  + " the same on all nodes. If not set, it is `admin.token` beside `node.yaml`, provided that"
+                  + " this file exists. Otherwise no token is required.",
               "Nodes also use it to authenticate each other."));
 
   public static final ConfigKey<String> ADMIN_SECOND_TOKEN_FILE =
@@ -353,7 +354,7 @@ public final class ConfigKeys {
               CertificateUser.OFF,
               "With `cn`, a client is logged in as the ACL user that the common name of its"
                   + " certificate names.",
-              "Whoever can get a certificate from the client CA could otherwise become any user."));
+              "The client CA must then sign only names that their holders may use."));
 
   public static final ConfigKey<String> TLS_CLIENT_CA_FILE =
       key(

@@ -1,7 +1,10 @@
 package io.flotilla.node.config;
 
+import io.flotilla.proto.text.AdminTokens;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.List;
+import java.util.Map;
 import java.util.regex.Pattern;
 
 /**
@@ -16,6 +19,22 @@ final class ConfigPaths {
   private static final Pattern VARIABLE = Pattern.compile("\\$(\\{|[A-Za-z_(])");
 
   private ConfigPaths() {}
+
+  /** Resolves the files that a settings file names against its directory, and adds its token. */
+  static void locateFiles(Map<String, List<String>> settings, Path file) {
+    String directory = file.toAbsolutePath().resolveSibling("") + "/";
+    settings.replaceAll((name, values) ->
+        name.endsWith("-file")
+            ? values.stream()
+                .map(path -> path.matches("(?s)([/~$].*)?") ? path : directory + path)
+                .toList()
+            : values);
+    if (settings.getOrDefault(ConfigKeys.ADMIN_TOKEN_FILE.name(), List.of()).isEmpty()) {
+      AdminTokens.defaultFile(file)
+          .ifPresent(
+              token -> settings.put(ConfigKeys.ADMIN_TOKEN_FILE.name(), List.of(token.toString())));
+    }
+  }
 
   static Path parse(String text) {
     return parse(text, Path.of(System.getProperty("user.home", "")));

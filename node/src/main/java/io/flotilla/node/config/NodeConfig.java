@@ -96,11 +96,11 @@ public final class NodeConfig {
       @Nullable Path file, Map<String, String> environment, MisplacedSettings misplaced)
       throws ConfigException {
     if (file == null) {
-      return parse("the environment", "", environment, misplaced);
+      return parse("the environment", "", null, environment, misplaced);
     }
     try {
       String source = file + (hasSettings(environment) ? " with the environment" : "");
-      NodeConfig parsed = parse(source, TextFile.read(file), environment, misplaced);
+      NodeConfig parsed = parse(source, TextFile.read(file), file, environment, misplaced);
       return new NodeConfig(
           source, new Origin(file, environment), parsed.values, parsed.explicitKeys);
     } catch (NoSuchFileException e) {
@@ -129,11 +129,15 @@ public final class NodeConfig {
 
   static NodeConfig parse(String source, String text, Map<String, String> environment)
       throws ConfigException {
-    return parse(source, text, environment, MisplacedSettings.NONE);
+    return parse(source, text, null, environment, MisplacedSettings.NONE);
   }
 
   private static NodeConfig parse(
-      String source, String text, Map<String, String> environment, MisplacedSettings misplaced)
+      String source,
+      String text,
+      @Nullable Path file,
+      Map<String, String> environment,
+      MisplacedSettings misplaced)
       throws ConfigException {
     Object root;
     try {
@@ -155,6 +159,9 @@ public final class NodeConfig {
       problems.add("is not a map of settings");
     }
     resolveAliases(found, name -> name, problems);
+    if (file != null) {
+      ConfigPaths.locateFiles(found, file);
+    }
     found.putAll(readVariables(environment, misplaced, problems));
     return of(source, found, misplaced, problems);
   }
@@ -416,6 +423,13 @@ public final class NodeConfig {
               + " is not loopback: otherwise anyone could stop the node");
     }
     if (of(ConfigKeys.ADMIN_TOKEN_FILE).isEmpty()) {
+      for (ConfigKey<HostPort> port : List.of(ConfigKeys.LISTEN_RAFT, ConfigKeys.LISTEN_PEER)) {
+        if (!of(port).isLoopback() && of(ConfigKeys.TLS_NODES) != TlsMode.REQUIRED) {
+          problems.add(
+              "%s %s is not loopback, so anyone could act as a node. Set %s, or set %s to required"
+                  .formatted(port, of(port), ConfigKeys.ADMIN_TOKEN_FILE, ConfigKeys.TLS_NODES));
+        }
+      }
       if (of(ConfigKeys.PEERS_AUTHENTICATION) == PeerAuthentication.REQUIRED) {
         problems.add(
             ConfigKeys.PEERS_AUTHENTICATION

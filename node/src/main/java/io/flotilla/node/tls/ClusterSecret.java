@@ -6,19 +6,20 @@ import io.flotilla.node.config.ConfigException;
 import io.flotilla.node.config.ConfigKeys;
 import io.flotilla.node.config.NodeConfig;
 import io.flotilla.node.config.PeerAuthentication;
-import io.flotilla.node.config.TlsMode;
 import io.flotilla.node.metrics.LogThrottle;
+import io.flotilla.proto.text.AdminTokens;
 import io.flotilla.statemachine.command.FeatureLevel;
 import java.net.SocketAddress;
 import java.nio.charset.StandardCharsets;
 import java.security.GeneralSecurityException;
 import java.security.MessageDigest;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicLong;
-import java.util.function.Predicate;
+import java.util.function.BiConsumer;
 import javax.crypto.Mac;
 import javax.crypto.spec.SecretKeySpec;
 import org.jspecify.annotations.Nullable;
@@ -45,27 +46,44 @@ public final class ClusterSecret {
   private final LogThrottle logThrottle = new LogThrottle(Duration.ofSeconds(10));
   private volatile boolean required;
   private volatile Map<String, Caller> operators = Map.of();
+  private volatile List<Credential> credentials = List.of();
   private volatile Audit audit = Audit.NONE;
+
+  /** An Authorization header that is accepted. */
+  private static final class Credential {
+    final byte[] header;
+    final Caller caller;
+
+    Credential(String token, Caller caller) {
+      this.header = ("Bearer " + token).getBytes(StandardCharsets.UTF_8);
+      this.caller = caller;
+    }
+  }
 
   /** Accepts all of the given tokens and uses the first for its own proofs. */
   public ClusterSecret(List<String> tokens, PeerAuthentication mode) {
     this.tokens = List.copyOf(tokens);
     this.mode = mode;
     this.required = mode == PeerAuthentication.REQUIRED;
+    updateCredentials();
+  }
+
+  private synchronized void updateCredentials() {
+    List<Credential> all = new ArrayList<>();
+    BiConsumer<String, Caller> accept =
+        (token, caller) -> {
+          all.add(new Credential(token, caller));
+          Caller viewer = new Caller(caller.name(), Caller.Role.VIEWER);
+          all.add(new Credential(AdminTokens.forViewing(token), viewer));
+        };
+    tokens.forEach(token -> accept.accept(token, Caller.ADMIN));
+    operators.forEach(accept);
+    credentials = all;
   }
 
   /** Reads the files that the settings name. */
   public static ClusterSecret of(NodeConfig config) throws ConfigException {
     List<String> tokens = TokenFiles.read(config);
-    boolean loopbackOnly =
-        config.of(ConfigKeys.LISTEN_RAFT).isLoopback()
-            && config.of(ConfigKeys.LISTEN_PEER).isLoopback();
-    if (tokens.isEmpty() && !loopbackOnly && config.of(ConfigKeys.TLS_NODES) != TlsMode.REQUIRED) {
-      log.warn(
-          "nodes are not authenticated, so anyone who can reach the Raft and peer ports can"
-              + " impersonate one. Set {}, or bind those ports to loopback",
-          ConfigKeys.ADMIN_TOKEN_FILE);
-    }
     OperatorsFile operators = OperatorsFile.read(config, tokens);
     if (!operators.problems().isEmpty()) {
       throw new ConfigException(config.of(ConfigKeys.ADMIN_OPERATORS_FILE), operators.problems());
@@ -88,6 +106,7 @@ public final class ClusterSecret {
   /** Replaces the tokens for later calls and handshakes. Must not change {@link #exists}. */
   void setTokens(List<String> next) {
     tokens = List.copyOf(next);
+    updateCredentials();
   }
 
   /** Returns the token for this node's calls; null if there is none. */
@@ -101,6 +120,7 @@ public final class ClusterSecret {
 
   void setOperators(Map<String, Caller> callersByToken) {
     operators = callersByToken;
+    updateCredentials();
   }
 
   /** Call before a port opens. */
@@ -114,14 +134,10 @@ public final class ClusterSecret {
       return Optional.of(Caller.ANONYMOUS);
     }
     byte[] given = String.valueOf(authorization).getBytes(StandardCharsets.UTF_8);
-    Predicate<String> isGiven =
-        token -> MessageDigest.isEqual(given, ("Bearer " + token).getBytes(StandardCharsets.UTF_8));
-    return tokens.stream().anyMatch(isGiven)
-        ? Optional.of(Caller.ADMIN)
-        : operators.entrySet().stream()
-            .filter(each -> isGiven.test(each.getKey()))
-            .map(Map.Entry::getValue)
-            .findAny();
+    return credentials.stream()
+        .filter(each -> MessageDigest.isEqual(given, each.header))
+        .map(each -> each.caller)
+        .findFirst();
   }
 
   /** Like {@link #callerOf}, and records a wrong token. Clients may first ask without any. */

@@ -68,6 +68,16 @@ export const setToken = (token) => sessionStorage.setItem(TOKEN_KEY, token);
 
 export const forgetToken = () => sessionStorage.removeItem(TOKEN_KEY);
 
+/** Takes the token of a link that the CLI has printed, and removes it from the address bar. */
+export function adoptTokenOfLink() {
+  const token = new URLSearchParams(location.hash.slice(1)).get("token");
+  if (token !== null) {
+    setToken(token);
+    window.history.replaceState(null, "", location.pathname + location.search);
+  }
+  return token !== null;
+}
+
 /** @param {string} path */
 async function get(path) {
   const token = sessionStorage.getItem(TOKEN_KEY);

@@ -1,6 +1,6 @@
 // Entry point of the console: follows the cluster's state and history, and draws them.
 
-import { HttpError, nextState, recentHistory } from "./api.js";
+import { adoptTokenOfLink, HttpError, nextState, recentHistory } from "./api.js";
 import { renderCharts } from "./charts.js";
 import { askForToken, showConnected, showDisconnected } from "./connection.js";
 import { renderEvents } from "./events.js";
@@ -111,4 +111,6 @@ window.addEventListener("resize", drawState);
 initReplicas();
 initLoad(() => state && !isFetchingHistory && updateHistory(state.status));
 initTheme(drawHistory);
+window.addEventListener("hashchange", () => adoptTokenOfLink() && location.reload());
+adoptTokenOfLink();
 void followState();

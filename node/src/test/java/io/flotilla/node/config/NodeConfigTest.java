@@ -33,6 +33,36 @@ final class NodeConfigTest {
   }
 
   @Test
+  void exposedRaftOrPeerPortNeedsATokenOrMutualTls() throws ConfigException {
+    for (String port : List.of("raft", "peer")) {
+      String exposed = MINIMAL + "listen." + port + ": 10.0.0.1:7\n";
+      String tls = "tls: {certificate-file: a, key-file: b, ca-file: c, nodes: %s}";
+      assertThat(problems(exposed)).singleElement().asString().contains(port, "admin.token-file");
+      assertThat(problems(exposed + tls.formatted("used"))).hasSize(1);
+      parse(exposed + tls.formatted("required"));
+      parse(exposed + "admin.token-file: token");
+    }
+  }
+
+  @Test
+  void filesAreFoundBesideTheSettings(@TempDir Path directory) throws Exception {
+    Path file =
+        Files.writeString(directory.resolve("node.yaml"), MINIMAL + "client.password-file: secret");
+    assertThat(NodeConfig.read(file).of(ConfigKeys.ADMIN_TOKEN_FILE)).isEmpty();
+    Files.writeString(directory.resolve("secret"), "password");
+    Files.writeString(directory.resolve("admin.token"), "token");
+
+    assertThat(NodeConfig.read(file).secret(ConfigKeys.CLIENT_PASSWORD_FILE)).isEqualTo("password");
+    assertThat(NodeConfig.read(file).secret(ConfigKeys.ADMIN_TOKEN_FILE)).isEqualTo("token");
+    assertThat(
+            NodeConfig.read(file, Map.of("FLOTILLA_SET_ADMIN_TOKEN_FILE", "other"))
+                .of(ConfigKeys.ADMIN_TOKEN_FILE))
+        .isEqualTo("other");
+    Path ofAnotherNode = Files.copy(file, directory.resolve("n2.yaml"));
+    assertThat(NodeConfig.read(ofAnotherNode).of(ConfigKeys.ADMIN_TOKEN_FILE)).isEmpty();
+  }
+
+  @Test
   void minimalFileUsesAllDefaults() throws ConfigException {
     NodeConfig config = parse(MINIMAL);
     assertThat(config.of(ConfigKeys.NODE_NAME)).isEqualTo("n1");

@@ -10,6 +10,7 @@ import io.flotilla.node.session.RespClient;
 import io.flotilla.proto.admin.AdminGrpc;
 import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.nodes.NodeLinkGrpc;
+import io.flotilla.proto.text.AdminTokens;
 import io.grpc.CallOptions;
 import io.grpc.ClientInterceptors;
 import io.grpc.ManagedChannel;
@@ -153,6 +154,15 @@ final class AccessTest {
   }
 
   @Test
+  void tokenOfALinkOnlyViews() throws Exception {
+    for (String token : List.of("secret", OPERATOR)) {
+      String ofLink = AdminTokens.forViewing(token);
+      assertThat(get("/console/state", ofLink).statusCode()).isEqualTo(200);
+      assertThat(call(SET_CONFIG, ofLink, NO_FIELDS)).isEqualTo(Status.Code.PERMISSION_DENIED);
+    }
+  }
+
+  @Test
   void metricsShowUsersNamesOnlyWithAToken() throws Exception {
     try (RespClient client = plainClient()) {
       client.expect("FT.CREATE acmeindex PREFIX 1 doc: SCHEMA title TEXT", "OK");
@@ -184,8 +194,8 @@ final class AccessTest {
       client.call("CONFIG GET requirepass");
       client.call("CONFIG SET hunter2");
     }
-    try (RespClient stranger = plainClient()) {
-      assertThat(stranger.call("SWAPDB")).contains("wrong number");
+    try (RespClient anonymous = plainClient()) {
+      assertThat(anonymous.call("SWAPDB")).contains("wrong number");
     }
     SetConfigRequest set =
         SetConfigRequest.newBuilder().setName("protected-mode").setValue("yes").build();

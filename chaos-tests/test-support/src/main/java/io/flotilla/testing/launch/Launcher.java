@@ -117,7 +117,7 @@ public final class Launcher {
     ProcessBuilder builder = new ProcessBuilder(command).directory(workingDirectory.toFile());
     builder.environment().putAll(environment);
     builder.environment().remove("FLOTILLA_ENDPOINTS");
-    builder.environment().remove("FLOTILLA_TOKEN");
+    builder.environment().put("FLOTILLA_TOKEN", UpCluster.TOKEN);
     builder.environment().remove("FLOTILLA_DIR");
     return builder;
   }

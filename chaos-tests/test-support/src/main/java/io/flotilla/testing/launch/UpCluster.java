@@ -7,10 +7,14 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.UUID;
 import java.util.stream.IntStream;
 
 /** A cluster that {@code flotilla up} starts. Its nodes are not children of this process. */
 public final class UpCluster extends LaunchedCluster {
+  /** The admin token of all these clusters. Commands get it in their environment. */
+  public static final String TOKEN = UUID.randomUUID().toString();
+
   private static final int TAIL_LINES = 5;
 
   private final boolean isTemporary;
@@ -62,6 +66,7 @@ public final class UpCluster extends LaunchedCluster {
     List<String> arguments =
         new ArrayList<>(List.of("up", "--timeout=" + timeout.toSeconds() + "s"));
     if (!exists()) {
+      writeToken();
       arguments.add("--nodes=" + nodes());
       arguments.add("--port=" + port(0, Listener.CLIENT));
       if (hasPlainPorts()) {
@@ -78,6 +83,15 @@ public final class UpCluster extends LaunchedCluster {
       return succeed(arguments.toArray(String[]::new));
     } catch (LaunchException e) {
       throw new LaunchException(e.getMessage() + logTails());
+    }
+  }
+
+  /** {@code flotilla up} gives the first node's token to the others. */
+  private void writeToken() {
+    try {
+      Files.writeString(Files.createDirectories(home(0)).resolve("admin.token"), TOKEN);
+    } catch (IOException e) {
+      throw new LaunchException("cannot write the token in " + home(0), e);
     }
   }
 
@@ -103,7 +117,10 @@ public final class UpCluster extends LaunchedCluster {
 
   /** Prepares an extra node that is unknown to {@code flotilla up}. The caller must kill it. */
   public ChildNode newSpare() {
-    return new ChildNode(this, nodes(), Map::of);
+    return new ChildNode(
+        this,
+        nodes(),
+        () -> Map.of("admin.token-file", "'" + home(0).resolve("admin.token") + "'"));
   }
 
   /** Makes {@link #close} leave the nodes' logs and data. */
