@@ -21,7 +21,7 @@ x-node: &node
   stop_grace_period: 30s
 
 services:
-  # Stores FLOTILLA_TOKEN and FLOTILLA_PASSWORD if they are set, and otherwise generates them once.
+  # At the first start, stores FLOTILLA_TOKEN and FLOTILLA_PASSWORD, or generates them. They are never replaced.
   secrets:
     image: ${FLOTILLA_IMAGE:-flotilla:dev}
     environment: { token: "${FLOTILLA_TOKEN-}", password: "${FLOTILLA_PASSWORD-}" }
@@ -33,7 +33,10 @@ services:
       - |
         umask 077
         for name in token password; do
-          [ -n "$${!name}" ] || [ ! -s $$name ] || continue
+          if [ -s $$name ]; then
+            [ -z "$${!name}" ] || [ "$${!name}" = "$$(<$$name)" ] || { echo "FLOTILLA_$${name^^} differs from the stored one"; exit 1; }
+            continue
+          fi
           printf %s "$${!name:-$$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')}" >next
           sync next
           mv next $$name

@@ -405,6 +405,25 @@ final class CommandsTest {
     assertThat(execute("slots", "--dir", "misspelled")).isEqualTo(ExitCode.UNREACHABLE.number());
   }
 
+  @Test
+  void localClusterOfAnotherAccountGetsNoToken() throws IOException {
+    assumeTrue(System.getProperty("user.name").equals("root"), "only root can give a file away");
+    assertThat(executeAt7300("slots")).isZero();
+    environment.clear();
+    Path local = directory.resolve(".flotilla");
+    LocalCluster.at(local).create(LocalClusterPlan.of(1, 0, 0, 7000), List.of());
+    Files.writeString(local.resolve("n1/admin.token"), "own");
+    environment.put("FLOTILLA_TOKEN", "exported");
+    tokens.clear();
+    assertThat(execute("slots")).isZero();
+    assertThat(tokens).containsOnly("Bearer own");
+
+    Files.setAttribute(local, "unix:uid", 65_534);
+    tokens.clear();
+    assertThat(execute("slots")).isZero();
+    assertThat(tokens).containsOnly("Bearer exported");
+  }
+
   /** gRPC accepts only valid DNS names, but Docker Compose generates names with underscores. */
   @Test
   void resolvesNonDnsHostNames() {

@@ -15,6 +15,7 @@ import io.flotilla.testing.redis.RespSocket;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.URI;
+import java.net.URLConnection;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -186,10 +187,12 @@ final class IndexDefinitionsTest {
         .untilAsserted(
             () -> assertThat(cluster.succeed("status")).containsPattern("idx +built +20 +1 "));
     assertThat(cluster.succeed("status", "--output", "json")).contains("\"indexing_failures\" : 1");
-    try (InputStream metrics =
+    URLConnection request =
         URI.create("http://" + cluster.address(0, Listener.HTTP) + "/metrics")
             .toURL()
-            .openStream()) {
+            .openConnection();
+    request.setRequestProperty("Authorization", "Bearer " + UpCluster.TOKEN);
+    try (InputStream metrics = request.getInputStream()) {
       assertThat(new String(metrics.readAllBytes(), UTF_8))
           .contains("flotilla_search_documents{index=\"idx\"} 20");
     }

@@ -18,6 +18,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.InvalidPathException;
+import java.nio.file.LinkOption;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -151,7 +152,7 @@ final class ConnectionOptions {
     String raw =
         Optional.ofNullable(option)
             .or(() -> firstLine(context, prefersFiles ? "FLOTILLA_SET_ADMIN_TOKEN_FILE" : ""))
-            .or(() -> Optional.of(prefersFiles ? files.token() : "").filter(own -> !own.isEmpty()))
+            .or(() -> prefersFiles ? readableToken(files) : Optional.empty())
             .or(() -> Optional.ofNullable(environment.get("FLOTILLA_TOKEN")))
             .or(() -> firstLine(context, "FLOTILLA_SET_ADMIN_TOKEN_FILE"))
             .or(() -> firstLine(context, "FLOTILLA_TOKEN_FILE"))
@@ -165,6 +166,14 @@ final class ConnectionOptions {
           "Invalid admin token: it must contain only printable ASCII characters.");
     }
     return cleaned;
+  }
+
+  private static Optional<String> readableToken(ClusterFiles files) {
+    try {
+      return Optional.of(files.token()).filter(token -> !token.isEmpty());
+    } catch (CliException e) {
+      return Optional.empty();
+    }
   }
 
   /** Reads the file that a variable names. Without it, the node reports that it needs a token. */
@@ -233,17 +242,31 @@ final class ConnectionOptions {
 
   /** Returns this host's files of the cluster that the command addresses. */
   private ClusterFiles files(CliContext context) {
+    Path path = LocalCluster.directory(context, directory);
+    boolean isNamed = directory != null || context.environment().containsKey("FLOTILLA_DIR");
+    // Another account could otherwise make this one send any file as the token, to any host.
     Supplier<ClusterFiles> inDirectory =
-        () -> ClusterFiles.inDirectory(LocalCluster.directory(context, directory));
+        () -> isNamed || isOwn(path) ? ClusterFiles.inDirectory(path) : ClusterFiles.NONE;
     Supplier<ClusterFiles> installed =
         () -> ClusterFiles.of(Stream.ofNullable(context.nodeFile()).toList());
     List<HostPort> named = namedEndpoints(context);
     if (named.isEmpty() || directory != null) {
       ClusterFiles local = inDirectory.get();
-      boolean isNamed = directory != null || context.environment().containsKey("FLOTILLA_DIR");
-      return isNamed || !local.nodes().isEmpty() ? local : installed.get();
+      return isNamed || !local.nodes().isEmpty() || isLocalCluster(context)
+          ? local
+          : installed.get();
     }
     return ifAt(named, inDirectory).or(() -> ifAt(named, installed)).orElse(ClusterFiles.NONE);
+  }
+
+  private static boolean isOwn(Path path) {
+    try {
+      String owner = Files.getOwner(path, LinkOption.NOFOLLOW_LINKS).getName();
+      // A user without a name appears as a question mark, and its files have a numeric owner.
+      return owner.replaceFirst("^\\d+$", "?").equals(System.getProperty("user.name"));
+    } catch (IOException e) {
+      return false;
+    }
   }
 
   /** Files that are unusable must not fail a command for another cluster. */

@@ -208,7 +208,9 @@ public final class UpCommand implements Callable<Integer> {
                 running.stream().map(Running::node).toList(), plan.shards(), plan.replicas());
         cluster.change(plan, List.of());
       }
-      if (exited.isEmpty() && tokenOf(cluster).beginAdding()) {
+      // A token would cut off a member that this command does not run.
+      boolean runsAll = exited.isEmpty() && lastStatus.getNodesCount() <= running.size();
+      if (runsAll && tokenOf(cluster).beginAdding()) {
         exited = addToken(launcher, cluster, running);
       }
       for (int i = 0; plain && i < running.size() && exited.isEmpty(); i++) {
@@ -264,7 +266,7 @@ public final class UpCommand implements Callable<Integer> {
     } else if (found.isEmpty()) {
       cluster.prepareStart(plan);
     }
-    tokenOf(cluster).prepareStart(!found.isEmpty());
+    tokenOf(cluster).prepareStart(fresh);
     List<Running> running = new ArrayList<>();
     for (NodePlan node : plan.nodes()) {
       ProcessHandle process = found.get(node);

@@ -4,6 +4,7 @@ import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.cli.output.PendingFile;
+import io.flotilla.proto.text.AdminTokens;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.channels.FileChannel;
@@ -238,6 +239,21 @@ public final class LocalCluster {
   /** Keeps these nodes from forming a second cluster if they lose their data. */
   public void removeMembers(List<NodePlan> nodes) {
     edit(nodes, LocalClusterPlan::configurationWithoutMembers);
+  }
+
+  /** Makes the nodes that have a token file fail without it, and use it after a rollback. */
+  void nameTokenFiles() {
+    for (NodePlan node : load().plan().nodes()) {
+      Path token = directoryOf(node).resolve(AdminTokens.FILE_NAME);
+      if (Files.exists(token)) {
+        edit(
+            List.of(node),
+            yaml ->
+                yaml.isEmpty() || NodeFile.read(configurationOf(node)).setsToken()
+                    ? yaml
+                    : LocalClusterPlan.configurationWithToken(yaml, token));
+      }
+    }
   }
 
   private static boolean lacksMembers(Path file) throws IOException {

@@ -155,6 +155,10 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
     return result.toString();
   }
 
+  static String configurationWithToken(String yaml, Path token) {
+    return yaml.stripTrailing() + "\nadmin.token-file: " + quoted(token.toString()) + "\n";
+  }
+
   /** Returns the plan extended to {@code count} nodes. New nodes get the next unused names. */
   public LocalClusterPlan grownTo(int count, Predicate<NodePlan> taken) {
     List<NodePlan> all = new ArrayList<>(nodes);
@@ -185,7 +189,9 @@ public record LocalClusterPlan(List<NodePlan> nodes, int shards, int replicas) {
   private static String additionalSections(String other) {
     return without(
         "node|cluster|listen|advertise",
-        other.replaceAll("\\uFEFF|\\r", "").replaceAll("(?m)^(#.*|---)\\n?", ""));
+        other
+            .replaceAll("\\uFEFF|\\r", "")
+            .replaceAll("(?m)^(#.*|---|admin.token-file: '.*/n\\d+/admin.token')\\n?", ""));
   }
 
   private static String without(String sections, String yaml) {

@@ -12,8 +12,9 @@ import java.util.Map;
 /**
  * The admin token that {@code flotilla up} gives to a cluster whose settings name none.
  *
- * <p>Running nodes without a token must all have it before any requires it, which takes two rolling
- * restarts. A marker file records that these have begun, so that the next command repeats them.
+ * <p>The nodes of an existing cluster must all have it before any requires it, which takes two
+ * rolling restarts. A marker file records that these have begun, so that the next command repeats
+ * them.
  *
  * @param environment that of the nodes
  */
@@ -36,12 +37,9 @@ public record LocalToken(LocalCluster cluster, Map<String, String> environment) 
             .toList();
   }
 
-  /** Gives the token to the nodes that lack it, unless running nodes have none. */
-  public void prepareStart(boolean anyNodeRuns) {
-    if (!anyNodeRuns) {
-      setMarker(false);
-    }
-    if (!anyNodeRuns || !files().token().isEmpty()) {
+  /** Gives the token to the nodes that lack it, if the cluster is new or has one. */
+  public void prepareStart(boolean isNew) {
+    if (isNew || !files().token().isEmpty()) {
       writeMissing();
     }
   }
@@ -76,6 +74,7 @@ public record LocalToken(LocalCluster cluster, Map<String, String> environment) 
     String existing = files().token();
     String token = existing.isEmpty() ? SecretFiles.generate() : existing;
     missingFiles().forEach(file -> SecretFiles.write(file, token));
+    cluster.nameTokenFiles();
   }
 
   private void setMarker(boolean exists) {

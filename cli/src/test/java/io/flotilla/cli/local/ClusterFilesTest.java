@@ -57,20 +57,27 @@ final class ClusterFilesTest {
   }
 
   @Test
-  void nodesThatRunWithoutATokenGetOneOnlyThroughRestarts() {
+  void existingClusterGetsATokenOnlyThroughRestarts() throws IOException {
     LocalCluster cluster = LocalCluster.at(directory);
-    cluster.create(LocalClusterPlan.of(3, 0, 0, 7000), List.of());
+    LocalClusterPlan plan = LocalClusterPlan.of(3, 0, 0, 7000);
+    cluster.create(plan, List.of());
     LocalToken token = new LocalToken(cluster, Map.of());
 
-    token.prepareStart(true);
+    token.prepareStart(false);
     assertThat(ClusterFiles.inDirectory(directory).token()).isEmpty();
 
     assertThat(token.beginAdding()).isTrue();
     assertThat(token.beginAdding()).as("after an interruption").isTrue();
     assertThat(token.startEnvironment()).containsValue("accepted");
 
-    token.prepareStart(false);
+    token.finishAdding();
     assertThat(token.beginAdding()).isFalse();
+    assertThat(ClusterFiles.inDirectory(directory).nodes())
+        .as("the previous version needs the setting")
+        .allMatch(NodeFile::setsToken);
+    String first = Files.readString(directory.resolve("n1/node.yaml"));
+    assertThat(plan.configurationOfCopy(first, plan.nodes().getFirst(), Path.of("copy")))
+        .doesNotContain("admin.token");
     assertThat(ClusterFiles.inDirectory(directory).nodes())
         .extracting(NodeFile::token)
         .containsOnly(ClusterFiles.inDirectory(directory).token())

@@ -49,7 +49,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   /** The commands and subcommands that neither show nor change anything that a client stored. */
   private static final Pattern ALLOWED_WITH_OUTDATED_USERS =
       Pattern.compile(
-          "auth|hello|info|ping|echo|quit|reset|select|time|role|readonly|readwrite|asking"
+          "auth|hello|acl\\|whoami|info|ping|echo|quit|reset|select|time|role|readonly|readwrite|asking"
               + "|command(\\|.*)?|client\\|(id|getname|setname|setinfo)"
               + "|cluster\\|(info|myid|myshardid|nodes|shards|slots|keyslot)");
 
@@ -222,6 +222,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   public @Nullable Supplier<@Nullable Permissions> logIn(String user, byte[] password) {
     AclUser account = users.users().get(user);
     if (account == null
+        || users.areOutdated()
         || user.equals(AclUser.DEFAULT_NAME)
         || !account.acceptsPassword(password)) {
       return null;

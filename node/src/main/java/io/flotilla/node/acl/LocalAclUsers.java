@@ -49,6 +49,7 @@ public final class LocalAclUsers {
   private volatile MetadataState latestState;
   private volatile ByteString digest;
   private volatile boolean outdated;
+  private volatile boolean attemptFailed;
   private long requiredVersion;
 
   /** Whether the file lacks the latest change. Accessed only on the serial executor. */
@@ -111,6 +112,15 @@ public final class LocalAclUsers {
   /** Whether the users may lack a change that was committed before this node started. */
   public boolean areOutdated() {
     return outdated;
+  }
+
+  /** Whether they are outdated, and an attempt to confirm them has failed. */
+  public boolean cannotBeConfirmed() {
+    return outdated && attemptFailed;
+  }
+
+  void markAttemptFailed() {
+    attemptFailed = true;
   }
 
   /** Records that the users are current once the metadata has reached this version. */

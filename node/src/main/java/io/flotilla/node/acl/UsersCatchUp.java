@@ -17,7 +17,8 @@ import java.util.function.Supplier;
  * that group has no quorum. It then suffices that a majority of the nodes has the same users, and
  * no reachable node has others: a change that any client saw confirmed has reached all of them.
  *
- * @param nodes the members of the cluster, including this node
+ * @param nodes the members that this node last knew, including itself; its metadata may be an old
+ *     snapshot
  * @param digests asks a node for its {@link LocalAclUsers#digest}; empty if it does not respond
  * @param calls runs tasks that block
  */
@@ -25,7 +26,7 @@ public record UsersCatchUp(
     LocalAclUsers users,
     ClientRegistry clients,
     Supplier<List<Node>> nodes,
-    Function<String, ByteString> digests,
+    Function<Node, ByteString> digests,
     Executor calls) {
 
   /** Returns the barrier's outcome once it has been taken into account. Does not block. */
@@ -36,6 +37,8 @@ public record UsersCatchUp(
             users.markCurrentAt(result.version(), clients);
           } else if (users.areOutdated() && majorityAgrees()) {
             users.markCurrentAt(0, clients);
+          } else {
+            users.markAttemptFailed();
           }
         },
         calls);
@@ -44,7 +47,7 @@ public record UsersCatchUp(
   private boolean majorityAgrees() {
     List<CompletableFuture<ByteString>> asked =
         nodes.get().stream()
-            .map(node -> CompletableFuture.supplyAsync(() -> digests.apply(node.getId()), calls))
+            .map(node -> CompletableFuture.supplyAsync(() -> digests.apply(node), calls))
             .toList();
     List<ByteString> responses =
         asked.stream().map(CompletableFuture::join).filter(each -> !each.isEmpty()).toList();

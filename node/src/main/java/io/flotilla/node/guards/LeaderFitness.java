@@ -15,6 +15,7 @@ public enum LeaderFitness {
   SLOW_DISK(6, "has a slow disk"),
   UNRESOLVED(12, "is waiting for DNS caches to learn its address"),
   WRONG_CLOCK(13, "has a clock that differs from the others"),
+  OUTDATED_USERS(14, "cannot confirm its ACL users with the other nodes"),
   LOW_ON_DISK(2, "is low on disk space"),
   OUT_OF_DISK(3, "is almost out of disk space"),
   DRAINED(4, "is drained"),

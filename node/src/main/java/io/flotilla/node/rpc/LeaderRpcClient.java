@@ -103,7 +103,7 @@ public final class LeaderRpcClient implements ClusterAccess {
       return 0;
     }
     try {
-      return status(leader.node().hex()).getReplicasList().stream()
+      return status(DisplayNames.node(metadata(), leader.node().hex())).getReplicasList().stream()
           .filter(replica -> replica.getGroupId().equals(shard.toString()))
           .mapToLong(version)
           .findAny()
@@ -115,18 +115,19 @@ public final class LeaderRpcClient implements ClusterAccess {
 
   @Override
   public long usersVersion(String nodeId) {
-    return statusOrEmpty(nodeId).getUsersVersion();
+    Node member = DisplayNames.maybeNode(metadata(), nodeId);
+    return member == null ? 0 : statusOrEmpty(member).getUsersVersion();
   }
 
   /** Empty if the node does not respond. */
-  public ByteString usersDigest(String nodeId) {
-    return statusOrEmpty(nodeId).getUsersDigest();
+  public ByteString usersDigest(Node member) {
+    return statusOrEmpty(member).getUsersDigest();
   }
 
-  private LocalStatusResponse statusOrEmpty(String nodeId) {
+  private LocalStatusResponse statusOrEmpty(Node member) {
     try {
-      LocalStatusResponse response = status(nodeId);
-      return response.getNode().getNodeId().equals(nodeId)
+      LocalStatusResponse response = status(member);
+      return response.getNode().getNodeId().equals(member.getId())
           ? response
           : LocalStatusResponse.getDefaultInstance();
     } catch (AdminException | StatusRuntimeException e) {
@@ -134,13 +135,11 @@ public final class LeaderRpcClient implements ClusterAccess {
     }
   }
 
-  private LocalStatusResponse status(String nodeId) {
-    return nodeId.equals(node.identity().getNodeId())
+  private LocalStatusResponse status(Node member) {
+    return member.getId().equals(node.identity().getNodeId())
         ? node.status()
         : nodeClient
-            .probe(
-                NodeRpcClient.admin(DisplayNames.node(metadata(), nodeId)),
-                NodeRpcClient.STATUS_TIMEOUT)
+            .probe(NodeRpcClient.admin(member), NodeRpcClient.STATUS_TIMEOUT)
             .localStatus(LocalStatusRequest.getDefaultInstance());
   }
 

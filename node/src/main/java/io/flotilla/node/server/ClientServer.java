@@ -70,6 +70,7 @@ import io.flotilla.node.tracking.RedirectLinks;
 import io.flotilla.node.tracking.TrackingCommands;
 import io.flotilla.node.tracking.TrackingTable;
 import io.flotilla.proto.identity.Membership;
+import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.bytes.Ascii;
 import io.flotilla.statemachine.command.Command;
 import io.flotilla.statemachine.command.CommandTable;
@@ -84,6 +85,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -116,6 +118,7 @@ final class ClientServer {
   private final NodeInfo nodeInfo;
   private final ClusterViews views;
   private final MetadataCatchUp catchUp;
+  private final LocalAclUsers nodeUsers;
   private final AclEnforcer access;
   private final RequestLimits limits;
   private final SocketSettings sockets = new SocketSettings();
@@ -130,6 +133,7 @@ final class ClientServer {
       NodeRuntimeState node,
       NodeInfo nodeInfo,
       LocalAclUsers nodeUsers,
+      Supplier<List<Node>> knownNodes,
       NodeMemory memory,
       DiskAdmission disk,
       ClusterViews views,
@@ -144,6 +148,7 @@ final class ClientServer {
     this.config = config;
     this.nodeInfo = nodeInfo;
     this.views = views;
+    this.nodeUsers = nodeUsers;
     HostPort listen = config.of(ConfigKeys.LISTEN_CLIENT);
     String password = config.secret(ConfigKeys.CLIENT_PASSWORD_FILE);
     hasPasswordFile = password != null;
@@ -229,7 +234,7 @@ final class ClientServer {
         new UsersCatchUp(
             nodeUsers,
             connections,
-            () -> rpc.leaders().metadata().getNodesList(),
+            knownNodes,
             rpc.leaders()::usersDigest,
             Thread::startVirtualThread);
     catchUp = new MetadataCatchUp(views, () -> usersCatchUp.observe(barrier(node.member())));
@@ -298,6 +303,10 @@ final class ClientServer {
         options(listen, tls),
         loops(),
         protect(connection -> ClientPort.openReplica(sessionContext, connection), tls, directory));
+  }
+
+  boolean hasCurrentUsers() {
+    return !nodeUsers.areOutdated();
   }
 
   NodeInfo nodeInfo() {

@@ -143,6 +143,7 @@ final class FaultMonitor implements AutoCloseable {
         .setReluctant(
             own == LeaderFitness.DELAYED
                 || own == LeaderFitness.UNRESOLVED
+                || own == LeaderFitness.OUTDATED_USERS
                 || own == LeaderFitness.WRONG_CLOCK);
     member.shards().leases().setFit(verdict.fitness() == LeaderFitness.FIT);
     if (!verdict.fitness().isFault()) {

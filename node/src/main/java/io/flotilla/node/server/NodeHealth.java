@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.guards.DiskGuard;
 import io.flotilla.node.guards.FaultDetector;
@@ -57,7 +58,7 @@ final class NodeHealth {
   private final NodeMemory memory;
   private final AdvertisedName name;
   private final BooleanSupplier plainPortClosed;
-  private final BooleanSupplier usersOutdated;
+  private final LocalAclUsers users;
   private volatile @Nullable HealthReport sent;
   private long sentNanos;
   private volatile BooleanSupplier restoresIndexes = () -> false;
@@ -76,7 +77,7 @@ final class NodeHealth {
       NodeMemory memory,
       AdvertisedName name,
       BooleanSupplier plainPortClosed,
-      BooleanSupplier usersOutdated) {
+      LocalAclUsers users) {
     this.state = state;
     this.replicas = replicas;
     this.views = views;
@@ -88,7 +89,7 @@ final class NodeHealth {
     this.memory = memory;
     this.name = name;
     this.plainPortClosed = plainPortClosed;
-    this.usersOutdated = usersOutdated;
+    this.users = users;
   }
 
   /**
@@ -164,7 +165,7 @@ final class NodeHealth {
         && peers.hasPeerThatWasReadyFirst()) {
       summary = ProtocolMessage.RESTORING_INDEXES.text();
     }
-    if (summary.isEmpty() && usersOutdated.getAsBoolean()) {
+    if (summary.isEmpty() && users.areOutdated()) {
       summary = "has not confirmed its ACL users with the other nodes";
     }
     if (summary.isEmpty() && isUnresolved()) {
@@ -255,6 +256,9 @@ final class NodeHealth {
     if (disk.isLow()) {
       return disk.isCritical() ? LeaderFitness.OUT_OF_DISK : LeaderFitness.LOW_ON_DISK;
     }
+    if (users.cannotBeConfirmed()) {
+      return LeaderFitness.OUTDATED_USERS;
+    }
     if (peers.clock().isDisputed() || MajorityClock.isAlarming(peers.clock().ownAheadMillis())) {
       return LeaderFitness.WRONG_CLOCK;
     }
@@ -299,6 +303,7 @@ final class NodeHealth {
       case RECOVERING,
           DELAYED,
           UNRESOLVED,
+          OUTDATED_USERS,
           WRONG_CLOCK,
           BROKEN_LINK,
           SLOW_DISK,

@@ -101,6 +101,7 @@ final class PlainPort implements AutoCloseable {
     ClusterView view = views.get();
     return forwarder != null
         && view.version() > 0
+        && clients.hasCurrentUsers()
         && (forwarder.reachesLeader() || view.featureLevel() < FeatureLevel.PLAIN_CLIENTS);
   }
 

@@ -110,6 +110,7 @@ import java.security.SecureRandom;
 import java.time.Duration;
 import java.time.InstantSource;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
@@ -364,7 +365,7 @@ public final class RunningNode implements AutoCloseable {
               memory,
               advertisedName,
               this::isPlainPortClosed,
-              users::areOutdated);
+              users);
       DiskAdmission diskAdmission = new DiskAdmission(self.getName());
       evacuation = new LeadershipEvacuation(state, health, views, peers, disk, diskAdmission);
       MemberAccess member = new MemberAccess(self, state, clusterJoin);
@@ -536,6 +537,7 @@ public final class RunningNode implements AutoCloseable {
                 state,
                 newNodeInfo(persistence),
                 users,
+                () -> Objects.requireNonNull(directory.membership()).getKnownNodesList(),
                 memory,
                 disk,
                 views,

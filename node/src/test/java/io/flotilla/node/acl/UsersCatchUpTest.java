@@ -31,16 +31,17 @@ final class UsersCatchUpTest {
             users,
             new ClientRegistry(),
             () -> members,
-            id ->
-                switch (id) {
+            node ->
+                switch (node.getId()) {
                   case "same" -> users.digest();
                   case "down" -> ByteString.EMPTY;
-                  default -> ByteString.copyFromUtf8(id);
+                  default -> ByteString.copyFromUtf8("other");
                 },
             Runnable::run);
 
     assertThat(catchUp.observe(CompletableFuture.failedFuture(new IllegalStateException())))
         .isCompletedExceptionally();
     assertThat(users.areOutdated()).isNotEqualTo(confirmed);
+    assertThat(users.cannotBeConfirmed()).isNotEqualTo(confirmed);
   }
 }
