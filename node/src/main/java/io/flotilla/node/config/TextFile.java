@@ -1,21 +1,20 @@
 package io.flotilla.node.config;
 
+import java.io.ByteArrayInputStream;
 import java.io.IOException;
-import java.nio.ByteBuffer;
+import java.io.Reader;
+import java.io.StringWriter;
 import java.nio.charset.CharacterCodingException;
-import java.nio.charset.CharsetDecoder;
-import java.nio.charset.CoderResult;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import org.snakeyaml.engine.v2.api.YamlUnicodeReader;
 
 /**
  * Reads text files as editors save them: UTF-8 with or without a byte order mark (BOM), or UTF-16
  * with a BOM as written by the Windows shell.
  */
 public final class TextFile {
-  private static final char BOM = '\ufeff';
-
   private TextFile() {}
 
   /**
@@ -29,23 +28,15 @@ public final class TextFile {
 
   /** Decodes a file's bytes in the same way. */
   public static String text(byte[] bytes) throws CharacterCodingException {
-    boolean hasUtf16Bom =
-        bytes.length >= 2
-            && ((bytes[0] == (byte) 0xfe && bytes[1] == (byte) 0xff)
-                || (bytes[0] == (byte) 0xff && bytes[1] == (byte) 0xfe));
-    if (hasUtf16Bom) {
-      return new String(bytes, StandardCharsets.UTF_16);
+    StringWriter text = new StringWriter();
+    try (Reader reader = new YamlUnicodeReader(new ByteArrayInputStream(bytes))) {
+      reader.transferTo(text);
+      return text.toString();
+    } catch (IOException e) {
+      // The reader reports no position, but a lenient decoder marks it with U+FFFD.
+      String marked = new String(bytes, StandardCharsets.UTF_8);
+      throw new NotUtf8Exception(marked.substring(0, marked.indexOf(0xfffd) + 1).lines().count());
     }
-    CharsetDecoder decoder = StandardCharsets.UTF_8.newDecoder();
-    ByteBuffer in = ByteBuffer.wrap(bytes);
-    java.nio.CharBuffer out = java.nio.CharBuffer.allocate(bytes.length);
-    CoderResult result = decoder.decode(in, out, true);
-    out.flip();
-    if (result.isError()) {
-      throw new NotUtf8Exception(1 + out.chars().filter(c -> c == '\n').count());
-    }
-    String text = out.toString();
-    return !text.isEmpty() && text.charAt(0) == BOM ? text.substring(1) : text;
   }
 
   /** Signals that the file has another encoding. */
