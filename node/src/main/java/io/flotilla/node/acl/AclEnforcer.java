@@ -2,7 +2,6 @@ package io.flotilla.node.acl;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.clusterwide.PeerQueries;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.metrics.LogThrottle;
@@ -186,10 +185,7 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   }
 
   private static void auditFailedLogin(Session session, String user, String action) {
-    session
-        .context()
-        .audit()
-        .record(new AuditRecord("", session.connection().remote(), action, user, "WRONGPASS"));
+    session.context().audit(session.connection(), "", action, user, "WRONGPASS");
   }
 
   /** Makes the common name of a client's certificate its user. */

@@ -1,6 +1,5 @@
 package io.flotilla.node.commands;
 
-import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.backup.RdbExport;
 import io.flotilla.node.backup.RdbExport.Content;
 import io.flotilla.node.psync.RedisReplicas;
@@ -119,10 +118,8 @@ final class ReplicaFeed implements SessionFeature {
         stream(started == null ? synchronize(replicas) : started);
       }
     } catch (Refusal e) {
-      session
-          .context()
-          .audit()
-          .record(new AuditRecord(user, session.connection().remote(), "psync", "", "not-run"));
+      String command = handshake.isPsync() ? "psync" : "sync";
+      session.context().audit(session.connection(), user, command, "", "not-run");
       if (replicas.shouldLogRefusal()) {
         log.warn("refused a Redis replica: replica={} cause={}", handshake.address, e.getMessage());
       }

@@ -2,7 +2,6 @@ package io.flotilla.node.sentinel;
 
 import static io.flotilla.node.sentinel.SentinelReplies.lowerCase;
 
-import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ConnectionHandler;
 import io.flotilla.node.resp.Protocol;
@@ -238,7 +237,7 @@ final class SentinelSession implements ConnectionHandler {
     }
     if (accepted == null) {
       users.recordDenial(context, new Denial(user, Denial.Reason.AUTH, "AUTH", 0), description());
-      context.audit().record(new AuditRecord("", connection.remote(), "auth", "", "WRONGPASS"));
+      context.audit(connection, "", "auth", "", "WRONGPASS");
       return false;
     }
     login = accepted;
@@ -372,12 +371,8 @@ final class SentinelSession implements ConnectionHandler {
   private void reply(Reply reply) {
     if (!auditedAction.isEmpty()) {
       String code = reply instanceof Reply.Error error ? error.code() : "ok";
-      context
-          .audit()
-          .record(
-              authenticated
-                  ? new AuditRecord(user(), connection.remote(), auditedAction, "", code)
-                  : new AuditRecord("", connection.remote(), auditedAction, "", "NOAUTH"));
+      String user = authenticated ? user() : "";
+      context.audit(connection, user, auditedAction, "", authenticated ? code : "NOAUTH");
       auditedAction = "";
     }
     if (reply instanceof Reply.Error) {

@@ -380,11 +380,7 @@ public final class ClientRequest implements ReplyCallback {
 
   private void audit(String user, int inDatabase, @Nullable Reply outcome) {
     auditedUser = null;
-    String address = session.connection().remote();
-    session
-        .context()
-        .audit()
-        .record(CommandAudit.describe(this, user, address, inDatabase, outcome));
+    CommandAudit.record(session, this, user, inDatabase, outcome);
   }
 
   /** The reply; null while it is pending. */

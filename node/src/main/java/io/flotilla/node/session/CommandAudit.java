@@ -67,13 +67,13 @@ final class CommandAudit {
   }
 
   /**
-   * Describes a request.
+   * Records a request.
    *
    * @param user empty if the client has not authenticated, which makes any error a refusal
    * @param reply null if the connection has closed before it
    */
-  static AuditRecord describe(
-      ClientRequest request, String user, String address, int database, @Nullable Reply reply) {
+  static void record(
+      Session session, ClientRequest request, String user, int database, @Nullable Reply reply) {
     String name = request.entry().command().fullName();
     byte[][] argv = request.arguments();
     String target =
@@ -85,7 +85,8 @@ final class CommandAudit {
           case "flushdb" -> Integer.toString(database);
           default -> name.startsWith("ft.") ? names(argv, 1, argv.length) : "";
         };
-    return new AuditRecord(user, address, name, target, user.isEmpty() ? "NOAUTH" : outcome(reply));
+    String outcome = user.isEmpty() ? "NOAUTH" : outcome(reply);
+    session.context().audit(session.connection(), user, name, target, outcome);
   }
 
   private static String names(byte[][] argv, int first, int step) {

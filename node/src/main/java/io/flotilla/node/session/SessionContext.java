@@ -1,6 +1,7 @@
 package io.flotilla.node.session;
 
 import io.flotilla.node.audit.Audit;
+import io.flotilla.node.audit.AuditRecord;
 import io.flotilla.node.descriptors.Descriptors;
 import io.flotilla.node.forwarding.Forwarder;
 import io.flotilla.node.heap.HeapPlan;
@@ -128,8 +129,9 @@ public final class SessionContext implements RespServer.Sessions {
     audit = log;
   }
 
-  public Audit audit() {
-    return audit;
+  /** Records a client's action; see {@link AuditRecord}. Thread-safe. */
+  public void audit(Connection client, String user, String action, String target, String outcome) {
+    audit.record(new AuditRecord(user, client.remote(), action, target, outcome));
   }
 
   /** False also while the node may not know yet that the cluster forbids them. */

@@ -224,6 +224,26 @@ final class AccessTest {
             "grafana,Admin/SetConfig,,PERMISSION_DENIED");
   }
 
+  @Test
+  void refusedReplicaIsAuditedWithTheCommandThatItSent() {
+    for (String command : List.of("SYNC", "PSYNC ? -1")) {
+      try (RespClient replica = new RespClient(nodes.port("n1", "client"))) {
+        replica.expect("REPLCONF listening-port 6379", "OK");
+        assertThat(replica.call(command)).contains("only a plain port");
+      }
+    }
+
+    await()
+        .ignoreExceptions()
+        .untilAsserted(() ->
+            assertThat(records("actions.log"))
+                .containsExactly(
+                    "default,sync,,started",
+                    "default,sync,,not-run",
+                    "default,psync,,started",
+                    "default,psync,,not-run"));
+  }
+
   /** The identity, action, target and outcome of each line that has a time and this address. */
   private List<String> records(String file) throws IOException {
     String format =
