@@ -1,7 +1,6 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.load.KeyLoad;
-import io.flotilla.bench.load.KeyShape;
 import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaReplicaSet;
@@ -176,8 +175,7 @@ final class DatasetBenchmark implements Callable<Integer> {
     }
 
     private LoadStats run(int firstKey, Function<KeyLoad, LoadStats> load) {
-      LoadStats stats =
-          load.apply(new KeyLoad(servers.ports(), KeyShape.STRINGS, firstKey, keys, true));
+      LoadStats stats = load.apply(new KeyLoad(servers.ports(), firstKey, keys, true));
       stats.errors().forEach((message, count) -> errors.merge(message, count, Long::sum));
       return stats;
     }

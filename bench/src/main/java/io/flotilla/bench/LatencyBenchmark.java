@@ -1,7 +1,6 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.load.KeyLoad;
-import io.flotilla.bench.load.KeyShape;
 import io.flotilla.bench.load.LatencyLoad;
 import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.server.BenchException;
@@ -203,8 +202,7 @@ final class LatencyBenchmark implements Callable<Integer> {
   }
 
   private static void fill(Server server) {
-    LoadStats stats =
-        new KeyLoad(server.ports().get(), KeyShape.STRINGS, 0, LatencyLoad.KEYS, false).fill();
+    LoadStats stats = new KeyLoad(server.ports().get(), 0, LatencyLoad.KEYS, false).fill();
     if (stats.errorCount() > 0) {
       throw new BenchException("cannot write the keys to " + server.name() + ": " + stats.errors());
     }

@@ -196,10 +196,10 @@ final class ReplicaBenchmark implements Callable<Integer> {
     DataSet.fillStrings(master.port(), 0, megabytes * (1_000_000 / VALUE_BYTES), VALUE_BYTES);
     Path file = directory.resolve("dump.rdb");
     try (Writes writes = new Writes(master)) {
-      double backup = BackupBenchmark.seconds(() -> cluster.flotilla("backup", file.toString()));
+      double backup = Stopwatch.seconds(() -> cluster.flotilla("backup", file.toString()));
       report.addResult(name, "backup_megabytes", Files.size(file) / 1e6);
       Files.delete(file);
-      double sync = BackupBenchmark.seconds(() -> attach(master, replica));
+      double sync = Stopwatch.seconds(() -> attach(master, replica));
       report.addResult(name, "backup_seconds", backup);
       report.addResult(name, "first_sync_seconds", sync);
       report.addResult(name, "first_sync_of_backup_ratio", sync / backup);

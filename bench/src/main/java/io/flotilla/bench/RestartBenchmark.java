@@ -1,7 +1,6 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.load.KeyLoad;
-import io.flotilla.bench.load.KeyShape;
 import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
@@ -166,7 +165,7 @@ final class RestartBenchmark implements Callable<Integer> {
     }
 
     private KeyLoad load(int firstNode) {
-      return new KeyLoad(cluster.plainPortsFrom(firstNode), KeyShape.STRINGS, 0, keys(), true);
+      return new KeyLoad(cluster.plainPortsFrom(firstNode), 0, keys(), true);
     }
 
     private boolean isWritingSnapshot() {

@@ -1,7 +1,8 @@
 package io.flotilla.bench;
 
-import static io.flotilla.bench.BackupBenchmark.seconds;
+import static io.flotilla.bench.Stopwatch.seconds;
 
+import io.flotilla.bench.load.DataSet;
 import io.flotilla.bench.server.BenchException;
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;
@@ -35,8 +36,7 @@ final class RestoreBenchmark implements Callable<Integer> {
   @Option(
       names = "--file",
       paramLabel = "FILE",
-      description =
-          "RDB file to restore. Default: the data of the backup benchmark, saved by redis-server.")
+      description = "RDB file to restore. Default: 1 GB of mixed types, saved by redis-server.")
   private @Nullable Path given;
 
   @Option(
@@ -97,8 +97,9 @@ final class RestoreBenchmark implements Callable<Integer> {
   private Path save(Workspace workspace) throws IOException {
     try (RedisTarget redis = RedisTarget.loaded(workspace, "source");
         RespSocket connection = new RespSocket(redis.port(), TIMEOUT)) {
-      BackupBenchmark.DATA.forEach(
-          data -> data.fill(redis.port(), shrink.apply(data.elements(options.quick()))));
+      for (DataSet data : DataSet.values()) {
+        data.fill(redis.port(), shrink.apply(data.elements(options.quick())));
+      }
       String reply = connection.call("SAVE");
       if (!reply.equals("+OK")) {
         throw new BenchException("redis-server could not save the file: " + reply);

@@ -1,6 +1,6 @@
 package io.flotilla.bench;
 
-import static io.flotilla.bench.BackupBenchmark.seconds;
+import static io.flotilla.bench.Stopwatch.seconds;
 
 import io.flotilla.bench.server.FlotillaTarget;
 import io.flotilla.bench.server.ProcessStats;

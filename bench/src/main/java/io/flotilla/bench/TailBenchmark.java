@@ -1,7 +1,6 @@
 package io.flotilla.bench;
 
 import io.flotilla.bench.load.KeyLoad;
-import io.flotilla.bench.load.KeyShape;
 import io.flotilla.bench.load.LoadStats;
 import io.flotilla.bench.load.SlowPeriods.Period;
 import io.flotilla.bench.pauses.Cause;
@@ -111,7 +110,7 @@ final class TailBenchmark implements Callable<Integer> {
   }
 
   private KeyLoad load(ReplicaSet servers) {
-    return new KeyLoad(servers.ports(), KeyShape.STRINGS, 0, keys, true);
+    return new KeyLoad(servers.ports(), 0, keys, true);
   }
 
   /** Ends with the measured load, whose small entries take other paths than the loading. */

@@ -10,13 +10,7 @@ import java.util.function.IntFunction;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/**
- * Data sets of one type each. Every server receives the same commands in the same order.
- *
- * <p>Each set is large enough to dwarf the roughly 40 MB by which an empty server's memory use
- * varies between samples: a million elements if they are large, ten million or more if they are
- * small.
- */
+/** Data sets of one type each. Every server receives the same commands in the same order. */
 public enum DataSet {
   STRINGS("1 M strings of 64 bytes", 1_000_000) {
     @Override
@@ -46,30 +40,11 @@ public enum DataSet {
       }
     }
   },
-  SORTED_SETS("100 k sorted sets of 100 members", 10_000_000) {
-    @Override
-    void fill(Pipe pipe, int elements) throws IOException {
-      for (int i = 0; i < elements; i += 100) {
-        pipe.sendHundred(
-            "ZADD",
-            "sorted set:" + i,
-            j -> List.of(integer(pipe.random, 1_000_000_000), "member:" + j));
-      }
-    }
-  },
   LISTS("100 k lists of 100 elements", 10_000_000) {
     @Override
     void fill(Pipe pipe, int elements) throws IOException {
       for (int i = 0; i < elements; i += 100) {
         pipe.sendHundred("RPUSH", "list:" + i, j -> List.of(text(pipe.random, 16)));
-      }
-    }
-  },
-  LIST("a list of 10 M elements", 10_000_000) {
-    @Override
-    void fill(Pipe pipe, int elements) throws IOException {
-      for (int i = 0; i < elements; i += 100) {
-        pipe.sendHundred("RPUSH", "list", j -> List.of(text(pipe.random, 16)));
       }
     }
   },
@@ -81,19 +56,6 @@ public enum DataSet {
             "SADD",
             "set:" + i,
             j -> List.of(Integer.toString(j * 10_000 + pipe.random.nextInt(10_000))));
-      }
-    }
-  },
-  INTEGER_SET("a set of 20 M integers", 20_000_000) {
-    @Override
-    void fill(Pipe pipe, int elements) throws IOException {
-      for (int i = 0; i < elements; i += 100) {
-        long first = i;
-        // Distinct numbers in scrambled order.
-        pipe.sendHundred(
-            "SADD",
-            "set",
-            j -> List.of(Long.toString((first + j) * 2_654_435_761L % 4_294_967_291L)));
       }
     }
   },
@@ -123,11 +85,6 @@ public enum DataSet {
     this.elements = elements;
   }
 
-  /** Returns a human-readable description. */
-  public String description() {
-    return description;
-  }
-
   /** Returns the number of elements, or of keys for strings. */
   public int elements(boolean quick) {
     return quick ? elements / 20 : elements;
@@ -155,7 +112,7 @@ public enum DataSet {
     }
   }
 
-  static String text(Random random, int length) {
+  private static String text(Random random, int length) {
     char[] text = new char[length];
     for (int i = 0; i < length; i++) {
       text[i] = (char) ('a' + random.nextInt(26));

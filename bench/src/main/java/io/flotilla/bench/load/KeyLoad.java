@@ -33,7 +33,6 @@ public final class KeyLoad {
 
   private final SplittableRandom random = SEEDS.split();
   private final List<Integer> ports;
-  private final KeyShape shape;
   private final long firstKey;
   private final long endKey;
   private final boolean keysExist;
@@ -48,10 +47,8 @@ public final class KeyLoad {
    * @param ports the port to use, followed by those to fail over to
    * @param keysExist whether a read that finds no value is an error
    */
-  public KeyLoad(
-      List<Integer> ports, KeyShape shape, long firstKey, long endKey, boolean keysExist) {
+  public KeyLoad(List<Integer> ports, long firstKey, long endKey, boolean keysExist) {
     this.ports = List.copyOf(ports);
-    this.shape = shape;
     this.firstKey = firstKey;
     this.endKey = endKey;
     this.keysExist = keysExist;
@@ -65,7 +62,7 @@ public final class KeyLoad {
         if (connection.isIdle() && nextKey < endKey) {
           long sentNanos = System.nanoTime();
           for (int i = 0; i < FILL_PIPELINE && nextKey < endKey; i++) {
-            shape.create(connection.startRequest(sentNanos), nextKey++, random);
+            NumberedKeys.set(connection.startRequest(sentNanos), nextKey++, random);
           }
           connection.flush();
         }
@@ -116,9 +113,9 @@ public final class KeyLoad {
   private void appendRandom(ByteBuffer out, int writePercent) {
     long key = random.nextLong(firstKey, endKey);
     if (random.nextInt(100) < writePercent) {
-      shape.overwrite(out, key, random);
+      NumberedKeys.set(out, key, random);
     } else {
-      shape.read(out, key, random);
+      NumberedKeys.get(out, key);
     }
   }
 

@@ -24,7 +24,7 @@ import java.util.concurrent.locks.LockSupport;
  * lock guards the connections and the statistics.
  */
 public final class LatencyLoad {
-  /** The number of keys of {@link KeyShape#STRINGS} that must exist. */
+  /** The number of {@link NumberedKeys} that must exist. */
   public static final int KEYS = 10_000;
 
   /** Waits without a timeout for the fsync of the master and of one replica. */
@@ -128,9 +128,9 @@ public final class LatencyLoad {
     nextConnection = (nextConnection + 1) % connections.size();
     ByteBuffer out = connection.startRequest(Math.min(dueNanos, nowNanos), isPair);
     if (isWrite) {
-      KeyShape.STRINGS.overwrite(out, random.nextInt(KEYS), random);
+      NumberedKeys.set(out, random.nextInt(KEYS), random);
     } else {
-      KeyShape.STRINGS.read(out, random.nextInt(KEYS), random);
+      NumberedKeys.get(out, random.nextInt(KEYS));
     }
     if (isPair) {
       out.put(WAITAOF);

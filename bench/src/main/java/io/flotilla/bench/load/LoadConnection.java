@@ -47,7 +47,7 @@ final class LoadConnection {
 
   /** Registers a request that consists of two commands if {@code isPair}. */
   ByteBuffer startRequest(long dueNanos, boolean isPair) {
-    if (pending.isFull() || out.remaining() < KeyShape.MAX_REQUEST_BYTES) {
+    if (pending.isFull() || out.remaining() < NumberedKeys.MAX_REQUEST_BYTES) {
       disconnect("too many unanswered requests");
     }
     pending.add(dueNanos, isPair);

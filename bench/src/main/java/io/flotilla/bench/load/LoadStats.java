@@ -26,15 +26,12 @@ public final class LoadStats {
   private long errorCount;
   private long startNanos;
   private long endNanos;
-  private long lastWriteNanos;
-  private long writePauseNanos;
   private long sendDelayNanos;
 
   LoadStats() {}
 
   void start(long nowNanos) {
     startNanos = nowNanos;
-    lastWriteNanos = nowNanos;
   }
 
   void recordSend(long dueNanos, long nowNanos) {
@@ -45,11 +42,6 @@ public final class LoadStats {
   void recordLatency(long dueNanos, long nowNanos) {
     micros.recordValue(Math.clamp((nowNanos - dueNanos) / 1000, 0, MAX_MICROS));
     slowRequests.add(dueNanos, nowNanos);
-  }
-
-  void recordWrite(long nowNanos) {
-    writePauseNanos = Math.max(writePauseNanos, nowNanos - lastWriteNanos);
-    lastWriteNanos = nowNanos;
   }
 
   void recordError(String message) {
@@ -78,11 +70,6 @@ public final class LoadStats {
 
   public double slowestMillis() {
     return micros.getMaxValue() / 1e3;
-  }
-
-  /** Returns the longest time in which no write succeeded. */
-  public double writePauseMillis() {
-    return Math.max(writePauseNanos, endNanos - lastWriteNanos) / 1e6;
   }
 
   /** Returns how far the generator fell behind its schedule at worst. */

@@ -59,9 +59,7 @@ final class PendingRequests {
         recordError(in, start, firstEnd);
       } else if (pairs[head] && in.get(firstEnd) == '-') {
         recordError(in, firstEnd, end);
-      } else if (in.get(start) != '$') {
-        stats.recordWrite(nowNanos);
-      } else if (keysExist && in.get(start + 1) == '-') {
+      } else if (keysExist && in.get(start) == '$' && in.get(start + 1) == '-') {
         stats.recordError("missing key");
       }
       in.position(end);

@@ -68,13 +68,6 @@ public final class FlotillaTarget implements Target {
     return target;
   }
 
-  /** Starts a cluster of this many nodes and waits until it is ready. */
-  public static FlotillaTarget start(Workspace workspace, int nodes, int shards) {
-    FlotillaTarget target = prepare(workspace, name(shards), nodes, shards);
-    target.up();
-    return target;
-  }
-
   /** Starts a three-node cluster with another build's {@code bin/flotilla}. */
   public static FlotillaTarget start(Workspace workspace, int shards, String name, Path launcher) {
     FlotillaTarget target = prepare(workspace, name, 3, shards);
@@ -199,16 +192,6 @@ public final class FlotillaTarget implements Target {
   void upPlain() {
     cluster.setPlainPorts(true);
     up();
-  }
-
-  /** Moves a stopped node's data directory away. Deleting it would load the other nodes' disk. */
-  void discardData(int node) {
-    Path data = cluster.home(node).resolve("data");
-    try {
-      Files.move(data, cluster.directory().resolve("discarded-" + System.nanoTime()));
-    } catch (IOException e) {
-      throw new BenchException("cannot move " + data + ": " + e, e);
-    }
   }
 
   public void transfer(int shard, int node) {

@@ -65,16 +65,6 @@ public final class RedisReplicaSet implements ReplicaSet {
     return Map.of();
   }
 
-  /** The time ends when the AOF is loaded, before the replica resynchronizes. */
-  @Override
-  public Duration restartReplica() {
-    awaitReplicas();
-    kill(servers.getLast());
-    long startNanos = System.nanoTime();
-    servers.getLast().restart(TIMEOUT);
-    return Duration.ofNanos(System.nanoTime() - startNanos);
-  }
-
   /** Also kills a child that rewrites the AOF, which would run into the next measurement. */
   private static void kill(RedisProcess server) {
     List<ProcessHandle> children = server.handle().children().toList();

@@ -50,20 +50,6 @@ public final class RedisTarget implements Target {
     return standalone(workspace, name, "--save  --appendonly no");
   }
 
-  /** Starts a replica that also fsyncs each write. Returns once its link to the master is up. */
-  public static RedisTarget replicaOf(Workspace workspace, String name, RedisTarget master) {
-    RedisTarget replica =
-        standalone(
-            workspace,
-            name,
-            "--save  --appendonly yes --appendfsync always --replicaof 127.0.0.1 " + master.port);
-    Workspace.await(
-        "the replica is in sync",
-        TIMEOUT,
-        () -> query(replica.port, "INFO", "replication").contains("master_link_status:up"));
-    return replica;
-  }
-
   /** Starts a standalone server with these options. */
   public static RedisTarget standalone(Workspace workspace, String name, String options) {
     RedisTarget target = new RedisTarget(name, "redis-server " + options, 1, TestPorts.one());

@@ -16,9 +16,6 @@ public interface ReplicaSet extends AutoCloseable {
   /** Returns figures, by name, about elections and garbage collection since the previous call. */
   Map<String, Double> newEvents();
 
-  /** Kills a replica, or the only server, and returns the time that it takes to start again. */
-  Duration restartReplica();
-
   /** Sends a command to the leader and returns its reply, which must not be an error. */
   default String call(String... command) {
     try (RespSocket connection = new RespSocket(ports().getFirst(), Duration.ofMinutes(2))) {

@@ -64,7 +64,7 @@ final class PendingRequestsTest {
   }
 
   @Test
-  void onlyASuccessfulWriteEndsAWritePause() {
+  void failedRequestsDoNotCountInTheRate() {
     for (int i = 0; i < 5; i++) {
       pending.add(0, false);
     }
@@ -73,7 +73,6 @@ final class PendingRequestsTest {
     pending.failAll("closed", 600 * MILLI);
     stats.finish(1000 * MILLI);
 
-    assertThat(stats.writePauseMillis()).isEqualTo(900);
     assertThat(stats.errorCount()).isEqualTo(3);
     assertThat(stats.perSecond()).isEqualTo(2);
   }

@@ -43,7 +43,7 @@ public final class RedisProcess implements AutoCloseable {
     this.port = port;
     log = directory.resolve("redis.log");
     builder = new ProcessBuilder(command).redirectErrorStream(true).redirectOutput(log.toFile());
-    launch(TestTimeouts.WAIT);
+    launch();
   }
 
   /** Starts the redis-server on the PATH, on a free port. */
@@ -89,32 +89,27 @@ public final class RedisProcess implements AutoCloseable {
   /** Makes a server in cluster mode the owner of all slots, and waits until it serves them. */
   public void serveAllSlots() {
     // A server that has loaded keys or its cluster configuration refuses this, and has its slots.
-    await(TestTimeouts.WAIT, reply -> true, "CLUSTER", "ADDSLOTSRANGE", "0", "16383");
-    await(TestTimeouts.WAIT, reply -> reply.contains("cluster_state:ok"), "CLUSTER", "INFO");
+    await(reply -> true, "CLUSTER", "ADDSLOTSRANGE", "0", "16383");
+    await(reply -> reply.contains("cluster_state:ok"), "CLUSTER", "INFO");
   }
 
   /** Kills the process if it still runs, and starts it again on the same port and files. */
   public void restart() {
-    restart(TestTimeouts.WAIT);
-  }
-
-  /** Restarts a server that may take this long to load its data. */
-  public void restart(Duration timeout) {
     close();
-    launch(timeout);
+    launch();
   }
 
-  private void launch(Duration timeout) {
+  private void launch() {
     try {
       process = builder.start();
     } catch (IOException e) {
       throw new UncheckedIOException(e);
     }
-    await(timeout, reply -> !reply.startsWith("-LOADING"), "PING");
+    await(reply -> !reply.startsWith("-LOADING"), "PING");
   }
 
   /** Repeats a command until its reply is the expected one. Kills the server on a timeout. */
-  private void await(Duration timeout, Predicate<String> expected, String... command) {
+  private void await(Predicate<String> expected, String... command) {
     long startNanos = System.nanoTime();
     String last;
     do {
@@ -127,7 +122,7 @@ public final class RedisProcess implements AutoCloseable {
         last = e.toString();
       }
       LockSupport.parkNanos(POLL_INTERVAL.toNanos());
-    } while (process.isAlive() && System.nanoTime() - startNanos < timeout.toNanos());
+    } while (process.isAlive() && System.nanoTime() - startNanos < TestTimeouts.WAIT.toNanos());
     close();
     throw new IllegalStateException("redis-server did not become ready: " + last + "; see " + log);
   }

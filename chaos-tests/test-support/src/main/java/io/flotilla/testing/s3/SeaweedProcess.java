@@ -62,10 +62,6 @@ public final class SeaweedProcess implements AutoCloseable {
     return program().isPresent();
   }
 
-  public ProcessHandle handle() {
-    return process.toHandle();
-  }
-
   /** Returns the URL of an archive at a path that starts with the bucket. */
   public String url(String path) {
     return "s3://" + path + "?endpoint=http://" + HOST + ":" + port("s3");
