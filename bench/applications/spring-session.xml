@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- The libraries of WithSpringSession.java, in the versions that Spring Boot selects. Not part of Flotilla's build. -->
+<!-- The libraries of the Spring Session programs, in the versions that Spring Boot selects. Not part of Flotilla's build. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.flotilla</groupId>

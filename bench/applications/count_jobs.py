@@ -1,4 +1,6 @@
-"""Counts the jobs that frameworks lose or run twice while leaders are killed, on Flotilla and on Redis with Sentinel. Started by `run`.
+"""Counts the jobs that frameworks lose or run twice while leaders are killed, on Flotilla and on Redis with Sentinel.
+
+Started by `count-jobs`.
 
 An application gets its server from REDIS_URL, has no other settings, and appends lines to the file LEDGER. In the role `produce` it
 submits a job every INTERVAL_MILLIS, and records `sent JOB` once the framework has accepted it, or `error MESSAGE`. In the role `work` it
@@ -22,7 +24,7 @@ import servers
 from compare import ask, wait_until
 
 HERE = pathlib.Path(__file__).resolve().parent
-BUILT = HERE.parent.parent / "target/frameworks"
+BUILT = HERE.parent.parent / "target/applications"
 INTERVAL_MILLIS = 50
 # RQ forks for each job, so one worker runs only a few per second.
 RQ_INTERVAL_MILLIS = 400
@@ -183,7 +185,7 @@ def measure(name, directory, arguments):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="bench/frameworks/run", description=__doc__)
+    parser = argparse.ArgumentParser(prog="bench/applications/count-jobs", description=__doc__)
     parser.add_argument("--port", type=int, default=24500, help="first of the 701 loopback ports to use")
     parser.add_argument("--kills", type=int, default=10, help="number of leaders to kill on each server")
     parser.add_argument("--framework", action="append", choices=FRAMEWORKS, help="test only this framework; may be repeated")
