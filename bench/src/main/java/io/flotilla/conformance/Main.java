@@ -28,9 +28,9 @@ import tools.jackson.databind.node.ObjectNode;
  * Entry point of {@code bin/conformance}. Runs Redis's test suite against a cluster, one file at a
  * time, and counts the results.
  *
- * <p>Results are compared with two lists of test names. The committed list holds the tests that
- * passed before; any of them that no longer passes is a regression. The reference list holds the
- * tests that pass on real Redis; any of them that is not reached here counts as failed.
+ * <p>Results are compared with two lists of test names. The reference holds the tests that pass on
+ * real Redis; any of them that is not reached here counts as failed. The exceptions are those of
+ * them that did not pass before; any other that fails or is not reached is a regression.
  */
 @Command(
     name = "conformance",
@@ -124,7 +124,7 @@ public final class Main implements Callable<Integer> {
 
   @Option(
       names = "--update",
-      description = "Update the committed list of passing tests for the files that were run.")
+      description = "Update the committed list of exceptions for the files that were run.")
   private boolean update;
 
   @Option(
@@ -145,8 +145,7 @@ public final class Main implements Callable<Integer> {
   @Option(
       names = "--lists",
       paramLabel = "DIR",
-      description =
-          "Directory of skips.txt and the lists of passing tests. Default: ${DEFAULT-VALUE}.",
+      description = "Directory of skips.txt and the lists of tests. Default: ${DEFAULT-VALUE}.",
       defaultValue = "bench/conformance")
   private Path lists = Path.of("bench/conformance");
 
@@ -192,8 +191,7 @@ public final class Main implements Callable<Integer> {
       return 0;
     }
     SkipList skips = setup.skips(lists);
-    Path passingFile = lists.resolve("passing-" + version + setup.suffix() + ".json");
-    NamesByUnit before = NamesByUnit.readOrNone(passingFile);
+    NamesByUnit before = setup.passing(lists, version);
     SkipList timed = SkipList.read(lists.resolve("timing.txt"));
     SkipList inconclusive = fast ? timed : SkipList.NONE;
     List<String> chosen = chooseUnits(timed);
@@ -209,13 +207,16 @@ public final class Main implements Callable<Integer> {
     }
     unitResults.addAll(earlierResults(chosen));
     Score score = compare(unitResults, skips.and(inconclusive), version);
-    write(unitResults, version, before, passingFile);
+    write(unitResults, version, before);
     if (update && score != null) {
       writeScore(score, version);
     }
     System.out.println("Exclusions in " + lists + ": " + skips.lines().size() + " lines");
     if (before.size() == 0) {
-      System.out.println("Cannot check for regressions: " + passingFile + " does not exist.");
+      System.out.println(
+          "Cannot check for regressions without "
+              + setup.exceptionsFile(lists, version)
+              + " and the reference.");
     } else {
       System.out.println(regressions + " regressions");
     }
@@ -254,9 +255,8 @@ public final class Main implements Callable<Integer> {
         : () -> Endpoint.parse(address);
   }
 
-  /** Returns the committed list of tests that pass on real Redis. */
   private Path referenceFile(String version) {
-    return lists.resolve("redis-" + version + mode().suffix() + ".json");
+    return setup().referenceFile(lists, version);
   }
 
   private void runAgainstRedis(Suite suite) {
@@ -405,8 +405,7 @@ public final class Main implements Callable<Integer> {
     System.out.println("Updated " + file + " and the conformance page");
   }
 
-  private void write(
-      List<UnitResult> unitResults, String version, NamesByUnit before, Path passingFile) {
+  private void write(List<UnitResult> unitResults, String version, NamesByUnit before) {
     ObjectNode root = JsonNodeFactory.instance.objectNode();
     root.put("suite", version);
     ArrayNode rows = root.putArray("units");
@@ -442,8 +441,9 @@ public final class Main implements Callable<Integer> {
       throw new ConformanceException("cannot write the results: " + e, e);
     }
     if (update) {
-      new NamesByUnit(passing).write(passingFile);
-      System.out.println("Updated " + passingFile);
+      Path file = setup().exceptionsFile(lists, version);
+      NamesByUnit.readOrNone(referenceFile(version)).without(new NamesByUnit(passing)).write(file);
+      System.out.println("Updated " + file);
     }
   }
 }

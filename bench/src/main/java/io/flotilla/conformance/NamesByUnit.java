@@ -17,8 +17,8 @@ import tools.jackson.databind.json.JsonMapper;
 import tools.jackson.databind.node.JsonNodeFactory;
 
 /**
- * Names of passing tests by suite file, stored as JSON: {@code {"unit/x": ["name", …]}}. A name
- * listed twice passed twice.
+ * Names of tests by suite file, stored as JSON: {@code {"unit/x": ["name", …]}}. A name listed
+ * twice stands for two tests.
  */
 record NamesByUnit(SortedMap<String, List<String>> names) {
   NamesByUnit {
@@ -51,6 +51,17 @@ record NamesByUnit(SortedMap<String, List<String>> names) {
     return new NamesByUnit(all);
   }
 
+  /** Returns the names that {@code other} lacks, only for the files that it has. */
+  NamesByUnit without(NamesByUnit other) {
+    SortedMap<String, List<String>> rest = new TreeMap<>();
+    other.names.forEach((unit, removed) -> {
+      List<String> kept = new ArrayList<>(of(unit));
+      removed.forEach(kept::remove);
+      rest.put(unit, List.copyOf(kept));
+    });
+    return new NamesByUnit(rest);
+  }
+
   /** Writes the file with one name per line, so that changes diff cleanly. */
   void write(Path file) {
     StringBuilder text = new StringBuilder("{");
@@ -62,7 +73,7 @@ record NamesByUnit(SortedMap<String, List<String>> names) {
         text.append(nameEnd).append("    ").append(quoted(name));
         nameEnd = ",\n";
       }
-      text.append("\n  ]");
+      text.append(unit.getValue().isEmpty() ? "]" : "\n  ]");
       unitEnd = ",\n";
     }
     text.append("\n}\n");

@@ -4,8 +4,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.function.Function;
-import java.util.stream.Collectors;
 
 /**
  * The recorded result of one {@link Setup}.
@@ -45,22 +43,16 @@ record RecordedRun(Setup setup, Score score, List<Failure> failures) {
     if (score.failed() == 0) {
       return List.of();
     }
-    NamesByUnit reference =
-        NamesByUnit.readOrNone(lists.resolve("redis-" + version + setup.mode().suffix() + ".json"));
-    NamesByUnit passing =
-        NamesByUnit.readOrNone(lists.resolve("passing-" + version + setup.suffix() + ".json"));
+    NamesByUnit exceptions = NamesByUnit.readOrNone(setup.exceptionsFile(lists, version));
+    NamesByUnit reference = NamesByUnit.readOrNone(setup.referenceFile(lists, version));
     SkipList skips = setup.skips(lists);
     List<Failure> failures = new ArrayList<>();
     score
         .rows()
         .forEach((unit, row) -> {
           if (row.failed() > 0) {
-            reference
-                .missing(
-                    unit,
-                    passing.of(unit).stream()
-                        .collect(Collectors.toMap(Function.identity(), name -> 1, Integer::sum)))
-                .stream()
+            // A file in which no test passes has no entry.
+            exceptions.names().getOrDefault(unit, reference.of(unit)).stream()
                 .filter(test -> !skips.covers(unit, test))
                 .forEach(test -> failures.add(new Failure(unit, test)));
           }

@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A way to run the suite. Each has its own exclusions and list of passing tests.
+ * A way to run the suite. Each has its own exclusions and exceptions.
  *
  * @param withoutHashTags whether the suite's files are {@linkplain #edit edited} so that the keys
  *     of a test are on different shards
@@ -22,7 +22,7 @@ record Setup(Mode mode, int shards, boolean withoutHashTags) {
     return mode == Mode.PLAIN && shards > 1;
   }
 
-  /** Ends the names of the passing list, the logs and the results. */
+  /** Ends the names of the exceptions, the logs and the results. */
   String suffix() {
     return mode.suffix()
         + (shards == 1 ? "" : "-" + shards + "-shards")
@@ -36,6 +36,22 @@ record Setup(Mode mode, int shards, boolean withoutHashTags) {
 
   private static String editSuffix(boolean withoutHashTags) {
     return withoutHashTags ? "-no-hash-tags" : "";
+  }
+
+  /** Returns the committed list of the tests that pass on real Redis. */
+  Path referenceFile(Path lists, String version) {
+    return lists.resolve("redis-" + version + mode.suffix() + ".json");
+  }
+
+  /** Returns the committed list of the reference's tests that do not pass on Flotilla. */
+  Path exceptionsFile(Path lists, String version) {
+    return lists.resolve("exceptions-" + version + suffix() + ".json");
+  }
+
+  /** Returns the tests that must pass: in each file with recorded exceptions, all the others. */
+  NamesByUnit passing(Path lists, String version) {
+    return NamesByUnit.readOrNone(referenceFile(lists, version))
+        .without(NamesByUnit.readOrNone(exceptionsFile(lists, version)));
   }
 
   /** Returns the files to run unless the user names some. */

@@ -78,7 +78,8 @@ final class ScoresTest {
     new Scores("7.0.15", new TreeMap<>(Map.of(1, one, 3, three)))
         .write(lists.resolve("score-7.0.15.json"));
     Files.writeString(lists.resolve("redis-7.0.15.json"), "{\"unit/sort\": [\"a\", \"b\", \"c\"]}");
-    Files.writeString(lists.resolve("passing-7.0.15-3-shards.json"), "{\"unit/sort\": [\"a\"]}");
+    Files.writeString(
+        lists.resolve("exceptions-7.0.15-3-shards.json"), "{\"unit/sort\": [\"b\", \"c\"]}");
     Files.writeString(lists.resolve("skips.txt"), "unit/sort | needs x | b\n");
     Files.createFile(lists.resolve("skips-cluster.txt"));
     Files.createFile(lists.resolve("skips-several-shards.txt"));
@@ -110,7 +111,7 @@ final class ScoresTest {
   @EnumSource
   void scoreAgreesWithTheListsOfTests(Mode mode) {
     NamesByUnit reference = NamesByUnit.read(list("redis", mode));
-    NamesByUnit passing = NamesByUnit.read(list("passing", mode));
+    NamesByUnit passing = new Setup(mode, 1, false).passing(LISTS, "7.0.15");
 
     requireNonNull(Scores.read(list("score", mode)).byShards().get(1))
         .rows()
@@ -120,14 +121,25 @@ final class ScoresTest {
         });
   }
 
+  /** Otherwise a test could stop passing, or running, without being reported. */
+  @Test
+  void everyTestThatAScoreCountsMustPass() {
+    for (RecordedRun run : RecordedRun.readAll(LISTS, "7.0.15")) {
+      NamesByUnit passing = run.setup().passing(LISTS, "7.0.15");
+
+      assertThat(run.score().rows())
+          .as(run.title())
+          .allSatisfy((unit, row) -> assertThat(passing.of(unit)).hasSize(row.passing()));
+    }
+  }
+
   /** A stale exclusion would mislead readers. */
   @ParameterizedTest
   @CsvSource({"CLUSTER,1,false", "PLAIN,1,false", "PLAIN,3,false", "PLAIN,3,true"})
   void passingTestsAreNotExcluded(Mode mode, int shards, boolean withoutHashTags) {
     Setup setup = new Setup(mode, shards, withoutHashTags);
     SkipList skips = setup.skips(LISTS);
-    NamesByUnit passing =
-        NamesByUnit.readOrNone(LISTS.resolve("passing-7.0.15" + setup.suffix() + ".json"));
+    NamesByUnit passing = setup.passing(LISTS, "7.0.15");
     for (SkipList.Line line : skips.lines()) {
       List<String> names = passing.of(line.unit()).stream().filter(line::covers).toList();
       assertThat(names).as(line.toString()).isEmpty();

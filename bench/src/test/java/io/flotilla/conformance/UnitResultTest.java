@@ -70,6 +70,21 @@ final class UnitResultTest {
   }
 
   @Test
+  void referenceAndExceptionsGiveThePassingTests(@TempDir Path lists) {
+    Setup setup = new Setup(Mode.CLUSTER, 1, false);
+    NamesByUnit passed =
+        new NamesByUnit(new TreeMap<>(Map.of("unit/x", List.of("same"), "unit/y", List.of("b"))));
+    NamesByUnit reference =
+        passed.with(Map.of("unit/x", List.of("a", "same", "same"), "unit/not-run", List.of("c")));
+    reference.write(setup.referenceFile(lists, "7"));
+    reference.without(passed).write(setup.exceptionsFile(lists, "7"));
+
+    assertThat(NamesByUnit.read(setup.exceptionsFile(lists, "7")).names())
+        .isEqualTo(Map.of("unit/x", List.of("a", "same"), "unit/y", List.of()));
+    assertThat(setup.passing(lists, "7")).isEqualTo(passed);
+  }
+
+  @Test
   void nameListsRoundTrip(@TempDir Path directory) {
     NamesByUnit names =
         new NamesByUnit(
@@ -88,7 +103,7 @@ final class UnitResultTest {
         .isNotEmpty()
         .extracting(SkipList.Line::unit)
         .isSubsetOf(Units.ALL);
-    assertThat(NamesByUnit.read(Path.of("conformance/passing-7.0.15.json")).names().keySet())
+    assertThat(NamesByUnit.read(Path.of("conformance/exceptions-7.0.15.json")).names().keySet())
         .isNotEmpty()
         .isSubsetOf(Units.ALL);
     assertThat(Units.ALL).containsAll(Units.FAST).containsAll(Units.KEYS);
