@@ -736,7 +736,8 @@ final class CommandsTest {
     assertThat(admin.files).as("only checked").hasSize(1);
     assertThat(err.toString())
         .contains("Later writes are in appendonly.aof.2.incr.aof and cannot be imported");
-    assertThat(execute("import", name, "--leave-out")).isEqualTo(ExitCode.ITEMS_SKIPPED.number());
+    assertThat(execute("import", name, "--skip-invalid"))
+        .isEqualTo(ExitCode.ITEMS_SKIPPED.number());
     assertThat(out.toString()).contains("appendonly.aof.2.incr.aof");
     Path old = directory.resolve("appendonly.aof");
     String preamble = base.replace("\baof-base", "\faof-preamble");
@@ -888,11 +889,9 @@ final class CommandsTest {
   }
 
   @Test
-  void helpOmitsAliases() {
+  void restoreHelpListsItsOptions() {
     assertThat(execute("restore", "--help")).isZero();
-    assertThat(out.toString())
-        .contains("--skip-invalid", "--ttl")
-        .doesNotContain("--leave-out", "--deadlines");
+    assertThat(out.toString()).contains("--skip-invalid", "--ttl");
   }
 
   @Test

@@ -82,7 +82,7 @@ final class RestoreCommandTest {
 
   @Test
   void emptyClusterAlsoRestoresSharedState() {
-    assertThat(restore(0, "restore", "b.rdb", "--deadlines", "drop")).isZero();
+    assertThat(restore(0, "restore", "b.rdb", "--ttl", "drop")).isZero();
     assertThat(loads())
         .singleElement()
         .returns(ImportDeadlines.IMPORT_DEADLINES_DROP, ImportBegin::getDeadlines);
@@ -135,12 +135,6 @@ final class RestoreCommandTest {
     assertThat(piped.read(10, 5)).isEqualTo(ByteBuffer.wrap(dump, 10, 2));
     assertThat(piped.read(12, 5).hasRemaining()).isFalse();
     assertThat(piped.size()).isEqualTo(dump.length);
-  }
-
-  @Test
-  void ttlAndItsAliasCannotBeCombined() {
-    assertThat(restore(0, "restore", "b.rdb", "--ttl", "shift", "--deadlines", "drop"))
-        .isEqualTo(ExitCode.USAGE.number());
   }
 
   /** Unlike missing permissions, a directory in place of the new checkpoint also stops root. */

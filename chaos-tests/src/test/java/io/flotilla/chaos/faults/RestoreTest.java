@@ -54,7 +54,7 @@ final class RestoreTest {
       cluster.run(() -> {
         cluster.awaitSettled();
         assertCorruptFilesAreRejected(cluster, dump, directory);
-        assertThat(runCli(cluster, 0, "restore", dump.toString(), "--deadlines", "drop"))
+        assertThat(runCli(cluster, 0, "restore", dump.toString(), "--ttl", "drop"))
             .as("the one that was set above, and the two that a new cluster has")
             .contains("3 settings");
         try (RedisClusterClient client = BackupTest.client(cluster)) {

@@ -123,9 +123,6 @@ public class ImportCommand extends ClusterCommand {
               + " skipped and exits with 10.")
   private boolean skipInvalid;
 
-  @Option(names = "--leave-out", hidden = true, description = "Alias of `--skip-invalid`.")
-  private boolean skipInvalidAlias;
-
   @Option(
       names = "--check",
       description = "Validate the file and count its keys without loading anything.")
@@ -281,8 +278,7 @@ public class ImportCommand extends ClusterCommand {
 
   /** Validates the whole dump. Returns whether any needed data would be skipped. */
   boolean check(DumpSource dump, ImportReport.Builder report) {
-    return new ImportValidator(context, transfer(), file, skipInvalid || skipInvalidAlias)
-        .check(dump, begin(), report);
+    return new ImportValidator(context, transfer(), file, skipInvalid).check(dump, begin(), report);
   }
 
   /** Tries the node of the check first, because its JVM has compiled the RDB reader by now. */

@@ -111,13 +111,6 @@ public final class RestoreCommand extends ImportCommand {
   private TtlMode ttlMode = TtlMode.KEEP;
 
   @Option(
-      names = "--deadlines",
-      paramLabel = "keep|shift|drop",
-      hidden = true,
-      description = "Alias of `--ttl`.")
-  private @Nullable TtlMode ttlModeAlias;
-
-  @Option(
       names = "--from",
       paramLabel = "URL",
       description =
@@ -152,24 +145,9 @@ public final class RestoreCommand extends ImportCommand {
   }
 
   @Override
-  void checkOptions() {
-    super.checkOptions();
-    if (ttlModeAlias != null && spec.commandLine().getParseResult().hasMatchedOption("--ttl")) {
-      throw new CliException(
-          ExitCode.USAGE, "bad-options", "--deadlines is an alias of --ttl. Use only one of them.");
-    }
-  }
-
-  private TtlMode ttlMode() {
-    return ttlModeAlias == null ? ttlMode : ttlModeAlias;
-  }
-
-  @Override
   ImportBegin begin() {
     ImportBegin.Builder begin =
-        super.begin().toBuilder()
-            .setDeadlines(ttlMode().message)
-            .setMomentMillis(restoreTimeMillis);
+        super.begin().toBuilder().setDeadlines(ttlMode.message).setMomentMillis(restoreTimeMillis);
     begin.setKeepDatabases(!selectsDatabases());
     patterns.forEach(pattern -> begin.addMatching(ByteString.copyFromUtf8(pattern)));
     return begin.build();
@@ -325,8 +303,8 @@ public final class RestoreCommand extends ImportCommand {
     if (keepDatabases || allDatabases) {
       words.add(keepDatabases ? "--keep-databases" : "--all-databases");
     }
-    if (ttlMode() != TtlMode.KEEP) {
-      words.addAll(List.of("--ttl", ttlMode().toString()));
+    if (ttlMode != TtlMode.KEEP) {
+      words.addAll(List.of("--ttl", ttlMode.toString()));
     }
     return words.stream().map(DumpFormat::quoted).collect(Collectors.joining(" ", "`", "`"))
         + " (the exported data; delete it afterward)";

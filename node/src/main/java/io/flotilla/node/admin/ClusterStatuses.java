@@ -255,7 +255,7 @@ final class ClusterStatuses {
                     + entry
                     + " is skipped by some replicas but not by "
                     + String.join(", ", others)
-                    + ": set the same raft.skip-entries (raft.pass-entries on older versions) on all nodes, then run \"flotilla verify\""));
+                    + ": set the same raft.skip-entries on all nodes, then run \"flotilla verify\""));
       }
     }
     return problems;

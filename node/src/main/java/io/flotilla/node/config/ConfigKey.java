@@ -22,7 +22,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ConfigKey<T> {
   private final String name;
-  private final List<String> aliases;
   private final String type;
   private final @Nullable String defaultValue;
   private final String description;
@@ -32,7 +31,6 @@ public final class ConfigKey<T> {
 
   private ConfigKey(
       String name,
-      List<String> aliases,
       String type,
       @Nullable String defaultValue,
       String description,
@@ -40,7 +38,6 @@ public final class ConfigKey<T> {
       boolean list,
       Function<List<String>, T> parser) {
     this.name = name;
-    this.aliases = aliases;
     this.type = type;
     this.defaultValue = defaultValue;
     this.description = description;
@@ -54,20 +51,9 @@ public final class ConfigKey<T> {
     return name;
   }
 
-  /** Returns the other names under which the setting is accepted. */
-  public List<String> aliases() {
-    return aliases;
-  }
-
-  /** Returns the same setting, also accepted under the name that it had in an earlier release. */
-  ConfigKey<T> withAlias(String alias) {
-    return new ConfigKey<>(
-        name, List.of(alias), type, defaultValue, description, rationale, list, parser);
-  }
-
   /** Returns the same setting with another default, written as in an environment variable. */
   ConfigKey<T> withDefault(String text) {
-    return new ConfigKey<>(name, aliases, type, text, description, rationale, list, parser);
+    return new ConfigKey<>(name, type, text, description, rationale, list, parser);
   }
 
   /** Describes the allowed values for the reference page, such as "1 to 8" or "links or grpc". */
@@ -121,7 +107,6 @@ public final class ConfigKey<T> {
       Function<String, T> parser) {
     return new ConfigKey<>(
         name,
-        List.of(),
         type,
         defaultValue,
         description,
@@ -225,7 +210,6 @@ public final class ConfigKey<T> {
       String name, String type, String description, String rationale, Function<String, T> element) {
     return new ConfigKey<>(
         name,
-        List.of(),
         "list of " + type,
         "",
         description,

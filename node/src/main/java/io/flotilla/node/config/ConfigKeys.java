@@ -410,14 +410,13 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> CLIENT_LEADER_WAIT_MILLIS =
       key(
           ConfigKey.integer(
-                  "client.leader-wait-millis",
-                  1_500,
-                  0,
-                  600_000,
-                  "How long an unexecuted command waits for a leader before it gets -CLUSTERDOWN.",
-                  "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
-                      + " common client timeout (2 s in Jedis).")
-              .withAlias("client.park-millis"));
+              "client.leader-wait-millis",
+              1_500,
+              0,
+              600_000,
+              "How long an unexecuted command waits for a leader before it gets -CLUSTERDOWN.",
+              "Longer than most elections (0.5 to 1.3 s), and shorter than the shortest"
+                  + " common client timeout (2 s in Jedis)."));
 
   public static final ConfigKey<Integer> CLIENT_WAITING_MEBIBYTES =
       key(
@@ -584,28 +583,26 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> RAFT_FOLLOWER_BATCH_MILLIS =
       key(
           ConfigKey.integer(
-                  "raft.follower-batch-millis",
-                  25,
-                  0,
-                  100,
-                  "How long a busy leader batches small entries for the followers that are not"
-                      + " needed for the quorum. 0 sends every entry to all followers immediately.",
-                  "Sending many entries in one append saves a quarter of their cost. If the"
-                      + " fastest follower stalls, a write waits up to 40% of this time before it is"
-                      + " sent to the others.")
-              .withAlias("raft.spare-lag-millis"));
+              "raft.follower-batch-millis",
+              25,
+              0,
+              100,
+              "How long a busy leader batches small entries for the followers that are not"
+                  + " needed for the quorum. 0 sends every entry to all followers immediately.",
+              "Sending many entries in one append saves a quarter of their cost. If the"
+                  + " fastest follower stalls, a write waits up to 40% of this time before it is"
+                  + " sent to the others."));
 
   public static final ConfigKey<List<LogEntryId>> RAFT_SKIP_ENTRIES =
       key(
           ConfigKey.list(
-                  "raft.skip-entries",
-                  "group/term/index",
-                  "Log entries that this node skips instead of applying. Set the"
-                      + " same list on every node, and keep it until every replica has a snapshot past"
-                      + " those entries.",
-                  "No admin request can skip an entry that halts every replica at startup. See docs/troubleshooting.md.",
-                  LogEntryId::parse)
-              .withAlias("raft.pass-entries"));
+              "raft.skip-entries",
+              "group/term/index",
+              "Log entries that this node skips instead of applying. Set the"
+                  + " same list on every node, and keep it until every replica has a snapshot past"
+                  + " those entries.",
+              "No admin request can skip an entry that halts every replica at startup. See docs/troubleshooting.md.",
+              LogEntryId::parse));
 
   // Disk and memory
 
@@ -783,13 +780,12 @@ public final class ConfigKeys {
   public static final ConfigKey<Integer> CONSISTENCY_CHECK_INTERVAL_MINUTES =
       key(
           ConfigKey.integer(
-                  "consistency-check.interval-minutes",
-                  60,
-                  0,
-                  100_000,
-                  "Interval at which a leader compares its shard's replicas. 0 disables the check.",
-                  "A check scans all keys on each replica, between batches. The default costs little, and limits how long divergence goes undetected.")
-              .withAlias("check.every-minutes"));
+              "consistency-check.interval-minutes",
+              60,
+              0,
+              100_000,
+              "Interval at which a leader compares its shard's replicas. 0 disables the check.",
+              "A check scans all keys on each replica, between batches. The default costs little, and limits how long divergence goes undetected."));
 
   // Logging
 

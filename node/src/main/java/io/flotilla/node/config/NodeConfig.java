@@ -19,7 +19,6 @@ import java.util.OptionalInt;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
-import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -158,7 +157,6 @@ public final class NodeConfig {
     } else if (!NULL_VALUE.equals(root)) { // null for a file that has only comments
       problems.add("is not a map of settings");
     }
-    resolveAliases(found, name -> name, problems);
     if (file != null) {
       ConfigPaths.locateFiles(found, file);
     }
@@ -178,11 +176,8 @@ public final class NodeConfig {
 
   /** Returns the name of a key's environment variable. */
   static String variable(ConfigKey<?> key) {
-    return variable(key.name());
-  }
-
-  private static String variable(String name) {
-    return VARIABLE_PREFIX + name.replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
+    return VARIABLE_PREFIX
+        + key.name().replace('.', '_').replace('-', '_').toUpperCase(Locale.ROOT);
   }
 
   /** Returns the settings in the environment, by their names. */
@@ -192,11 +187,10 @@ public final class NodeConfig {
     unread.keySet().removeIf(name -> !name.startsWith(VARIABLE_PREFIX));
     Map<String, List<String>> found = new LinkedHashMap<>();
     for (ConfigKey<?> key : ConfigKeys.all()) {
-      for (String name : Stream.concat(Stream.of(key.name()), key.aliases().stream()).toList()) {
-        String value = unread.remove(variable(name));
-        if (value != null) {
-          found.put(name, split(key, value.strip())); // files saved on Windows end lines with CR
-        }
+      String value = unread.remove(variable(key));
+      if (value != null) {
+        // Files saved on Windows end lines with CR.
+        found.put(key.name(), split(key, value.strip()));
       }
     }
     Set<String> known =
@@ -206,7 +200,6 @@ public final class NodeConfig {
       problems.add(
           "unknown variable " + name + "; " + hint(name, misplaced.advice(setting), known));
     }
-    resolveAliases(found, NodeConfig::variable, problems);
     return found;
   }
 
@@ -215,32 +208,6 @@ public final class NodeConfig {
       return List.of(value);
     }
     return value.isEmpty() ? List.of() : List.of(value.split("\\s*,\\s*"));
-  }
-
-  /**
-   * Moves values from aliases to their settings. Each source is resolved separately, so a variable
-   * overrides the file whichever name either uses.
-   *
-   * @param display converts a name to the form in which the source writes it
-   */
-  private static void resolveAliases(
-      Map<String, List<String>> found, UnaryOperator<String> display, List<String> problems) {
-    for (ConfigKey<?> key : ConfigKeys.all()) {
-      for (String alias : key.aliases()) {
-        List<String> aliased = found.remove(alias);
-        if (aliased == null) {
-          continue;
-        }
-        List<String> named = found.getOrDefault(key.name(), List.of());
-        if (named.isEmpty()) {
-          found.put(key.name(), aliased);
-        } else if (!aliased.isEmpty() && !aliased.equals(named)) {
-          problems.add(
-              "%s %s conflicts with its alias %s %s; remove one of them"
-                  .formatted(display.apply(key.name()), named, display.apply(alias), aliased));
-        }
-      }
-    }
   }
 
   private static void flatten(
@@ -266,7 +233,7 @@ public final class NodeConfig {
   private static List<String> elements(String name, String scalar) {
     boolean oneMember = scalar.matches("[^=]*=[^=,]*"); // Its name may contain a comma.
     return ConfigKeys.all().stream()
-        .filter(key -> !oneMember && (key.name().equals(name) || key.aliases().contains(name)))
+        .filter(key -> !oneMember && key.name().equals(name))
         .findAny()
         .map(key -> split(key, scalar))
         .orElse(List.of(scalar));

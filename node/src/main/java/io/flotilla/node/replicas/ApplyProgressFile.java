@@ -91,7 +91,7 @@ public final class ApplyProgressFile {
                 + ifOutOfMemory
                 + " If no replica can apply the entry, set raft.skip-entries: [\""
                 + entry
-                + "\"] on every node (earlier versions accept only its alias, raft.pass-entries)."
+                + "\"] on every node."
             : ". If it was killed, nothing needs to be done." + ifOutOfMemory)
         + " See docs/troubleshooting.md#a-node-crashes-at-every-start.";
   }

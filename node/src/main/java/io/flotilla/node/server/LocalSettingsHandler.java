@@ -25,19 +25,14 @@ final class LocalSettingsHandler implements SettingsHandler {
   public List<Setting> nodeSettings() {
     List<Setting> settings = new ArrayList<>();
     for (ConfigKey<?> key : ConfigKeys.all()) {
-      Setting setting =
+      settings.add(
           Setting.newBuilder()
               .setName(key.name())
               .setValue(config.text(key))
               .setDefaultValue(key.defaultText())
               .setDescription(key.description())
               .setScope(SettingScope.SETTING_SCOPE_NODE)
-              .build();
-      settings.add(setting);
-      for (String alias : key.aliases()) {
-        settings.add(
-            setting.toBuilder().setName(alias).setDescription("Alias of " + key + ".").build());
-      }
+              .build());
     }
     return settings;
   }

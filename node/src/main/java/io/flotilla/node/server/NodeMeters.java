@@ -221,10 +221,6 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.commands.leader.wait.timeouts",
         "Commands that failed with CLUSTERDOWN after waiting for a leader.",
         counters.leaderWaitTimeouts::sum);
-    metrics.counter(
-        "flotilla.commands.parked.in.vain",
-        "Alias of flotilla_commands_leader_wait_timeouts_total.",
-        counters.leaderWaitTimeouts::sum);
   }
 
   private static long sum(
@@ -309,7 +305,6 @@ final class NodeMeters implements AutoCloseable {
             "fsync",
             List.of(member.raft().counters().fsyncs)));
     metrics.counter("flotilla.keys.expired", "Expired keys removed by sweeps.", p::sweptKeys);
-    metrics.counter("flotilla.keys.swept", "Alias of flotilla_keys_expired_total.", p::sweptKeys);
     metrics.counter(
         "flotilla.keys.evicted", "Keys evicted from shards that this node led.", p::evictedKeys);
 

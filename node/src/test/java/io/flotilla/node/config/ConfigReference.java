@@ -38,7 +38,7 @@ public final class ConfigReference {
       page.append("\n## ").append(section).append("\n\n");
       page.append(section.equals("advertise") ? advertised(keys) : table(keys));
     });
-    return page.append(aliases()).toString();
+    return page.toString();
   }
 
   /** These keys differ only in their port. */
@@ -75,24 +75,5 @@ public final class ConfigReference {
   private static String description(ConfigKey<?> key) {
     return (key.description() + " " + key.rationale())
         .replaceAll("docs/([\\w-]+)\\.md", "[$1](../$1.md)");
-  }
-
-  private static String aliases() {
-    StringBuilder table =
-        new StringBuilder(
-            """
-
-            ## Aliases
-
-            An alias works in the file, as an environment variable and in `flotilla config get`. The node does not start if the file, or the
-            environment, gives a key and its alias different values.
-
-            | Alias | Key |
-            |---|---|
-            """);
-    for (ConfigKey<?> key : ConfigKeys.all()) {
-      key.aliases().forEach(alias -> table.append("| `" + alias + "` | `" + key + "` |\n"));
-    }
-    return table.toString();
   }
 }

@@ -142,10 +142,8 @@ final class MonitoringTest {
             .containsPattern("flotilla_pause_duration_seconds_count\\{event=\"command\"} [1-9]")
             .contains("\njvm_compilation_time_ms_total")
             .containsPattern("flotilla_keyspace_hits_total\\S+ [1-9]")
-            .contains("\nflotilla_keys_expired_total", "\nflotilla_keys_swept_total")
-            .contains(
-                "\nflotilla_commands_leader_wait_timeouts_total",
-                "\nflotilla_commands_parked_in_vain_total");
+            .contains("\nflotilla_keys_expired_total")
+            .contains("\nflotilla_commands_leader_wait_timeouts_total");
       }
     }
   }
