@@ -143,7 +143,8 @@ final class ArchitectureTest {
         ForbiddenDependencies.of("timing", root + ".*.."),
         ForbiddenDependencies.of("work", root + ".*.."),
         ForbiddenDependencies.of("heap", root + ".*.."),
-        ForbiddenDependencies.of("resp", root + ".raft..", machine + "keyspace.."),
+        ForbiddenDependencies.of("resp", root + ".raft..", root + ".shard", machine + "keyspace.."),
+        ForbiddenDependencies.of("shard", root + ".resp.."),
         ForbiddenDependencies.of(
             "session",
             root + ".raft..",
@@ -205,6 +206,7 @@ final class ArchitectureTest {
   @Test
   void packagesAreFreeOfCycles() {
     freeOfCycles(ROOT).check(NODE);
+    topLevelFreeOfCycles(ROOT).check(NODE);
   }
 
   @TestFactory
@@ -260,6 +262,7 @@ final class ArchitectureTest {
     assertThat(
             List.of(
                 freeOfCycles(root),
+                topLevelFreeOfCycles(root),
                 wiringIsOnTop(root),
                 mainIsOnTop(root),
                 raftInternalsAreHidden(root),
@@ -321,6 +324,11 @@ final class ArchitectureTest {
   /** Treats each subpackage as a package of its own. */
   private static ArchRule freeOfCycles(String root) {
     return slices().matching(root + ".(**)").should().beFreeOfCycles();
+  }
+
+  /** Treats each subpackage as a part of its parent. */
+  private static ArchRule topLevelFreeOfCycles(String root) {
+    return slices().matching(root + ".(*)..").should().beFreeOfCycles();
   }
 
   private static DescribedPredicate<JavaClass> wiring(String root) {

@@ -2,7 +2,7 @@ package io.flotilla.node.forwarding;
 
 import io.flotilla.node.forwarding.IncomingMessage.LongString;
 import io.flotilla.node.heap.HeapSize;
-import io.flotilla.node.resp.ReplyParts;
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.statemachine.apply.ReplyRecorder;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.function.Consumer;

@@ -136,12 +136,12 @@ final class PacedOutput {
   }
 
   private boolean isLarge(Reply reply) {
-    if (!ReplyParts.isLongerThan(reply, SMALL_BYTES_WHEN_SCARCE)) {
+    if (!ReplyLength.isLongerThan(reply, SMALL_BYTES_WHEN_SCARCE)) {
       return false;
     }
     return loop.buffers().isExhausted()
         || memory.chunkBytes() == ReplyMemoryLimit.MIN_CHUNK_BYTES
-        || ReplyParts.isLongerThan(reply, SMALL_BYTES);
+        || ReplyLength.isLongerThan(reply, SMALL_BYTES);
   }
 
   private void append(byte[] array, int offset, int length) {

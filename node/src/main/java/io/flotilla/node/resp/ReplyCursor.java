@@ -1,5 +1,6 @@
 package io.flotilla.node.resp;
 
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayDeque;
 import java.util.Iterator;

@@ -2,6 +2,7 @@ package io.flotilla.node.resp;
 
 import static java.util.Objects.requireNonNull;
 
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import java.nio.charset.StandardCharsets;

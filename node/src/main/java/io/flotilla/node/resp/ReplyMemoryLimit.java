@@ -5,6 +5,7 @@ import static java.util.Objects.requireNonNull;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.node.heap.Reservation;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
@@ -277,7 +278,7 @@ public final class ReplyMemoryLimit {
     private @Nullable Set<Object> seen;
 
     void add(Reply reply) {
-      long own = ReplyParts.ownLength(reply);
+      long own = ReplyLength.ownLength(reply);
       length += own;
       bytes += ReplySize.ELEMENT_BYTES + ReplyParts.extraBytes(reply);
       Object string = ReplyParts.string(reply);

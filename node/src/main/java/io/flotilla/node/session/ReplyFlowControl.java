@@ -1,8 +1,8 @@
 package io.flotilla.node.session;
 
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.node.resp.Connection;
 import io.flotilla.node.resp.ReplyMemoryLimit;
-import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.node.shard.hooks.ReplyCapacity;
 import io.flotilla.statemachine.reply.Reply;
 import java.util.ArrayList;

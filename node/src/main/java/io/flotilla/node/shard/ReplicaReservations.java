@@ -3,8 +3,8 @@ package io.flotilla.node.shard;
 import io.flotilla.node.heap.HeapSize;
 import io.flotilla.node.heap.MemoryPool;
 import io.flotilla.node.heap.MemoryUse;
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.node.heap.Reservation;
-import io.flotilla.node.resp.ReplyParts;
 import io.flotilla.statemachine.apply.ShardStateMachine;
 
 /**

@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import com.sun.management.ThreadMXBean;
 import io.flotilla.node.heap.MemoryPool;
+import io.flotilla.node.heap.ReplyParts;
 import io.flotilla.statemachine.bytes.PagedBytes;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;

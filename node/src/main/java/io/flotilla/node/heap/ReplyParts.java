@@ -1,17 +1,13 @@
-package io.flotilla.node.resp;
+package io.flotilla.node.heap;
 
-import io.flotilla.node.heap.HeapSize;
 import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Accessors for a reply's parts and its approximate length on the wire in either protocol. */
+/** Accessors for a reply's parts and the heap that they occupy. */
 public final class ReplyParts {
-  /** A type byte, a short length and two line ends. */
-  private static final int FRAMING_BYTES = 8;
-
   /** Headers of 12 bytes, as before JDK 25, and the alignment of the array. */
   private static final int STRING_EXTRA_BYTES = 12;
 
@@ -24,7 +20,7 @@ public final class ReplyParts {
    * The elements of an aggregate, or the two forms of a reply that has them; empty for any other
    * reply.
    */
-  static List<? extends Reply> elements(Reply reply) {
+  public static List<? extends Reply> elements(Reply reply) {
     return switch (reply) {
       case Reply.Bulk bulk -> List.of();
       case Reply.Simple simple -> List.of();
@@ -41,7 +37,7 @@ public final class ReplyParts {
   }
 
   /** The array or the pages of a bulk or verbatim string; null for any other reply. */
-  static @Nullable Object string(Reply reply) {
+  public static @Nullable Object string(Reply reply) {
     if (reply instanceof Reply.Bulk bulk) {
       return bulk.pages() == null ? bulk.bytes() : bulk.pages();
     }
@@ -82,44 +78,10 @@ public final class ReplyParts {
   }
 
   /** The overhead of one element's objects beyond {@link ReplySize#ELEMENT_BYTES}. */
-  static int extraBytes(Reply reply) {
+  public static int extraBytes(Reply reply) {
     if (stringLength(reply) >= 0) {
       return STRING_EXTRA_BYTES;
     }
     return elements(reply).isEmpty() ? 0 : AGGREGATE_EXTRA_BYTES;
-  }
-
-  /** The length of a reply without its elements. */
-  static long ownLength(Reply reply) {
-    return FRAMING_BYTES
-        + switch (reply) {
-          case Reply.Bulk bulk -> (long) bulk.length();
-          case Reply.Simple simple -> simple.text().length();
-          case Reply.Error error -> error.text().length();
-          case Reply.Verbatim verbatim -> verbatim.bytes().length;
-          case Reply.BigNumber number -> number.digits().length();
-          default -> 0;
-        };
-  }
-
-  /** Whether a reply is longer than this. Visits no more elements than necessary. */
-  static boolean isLongerThan(Reply reply, int bytes) {
-    return subtract(bytes, reply) < 0;
-  }
-
-  private static long subtract(long bytes, Reply reply) {
-    long left = bytes - ownLength(reply);
-    List<? extends Reply> elements = elements(reply);
-    for (int i = 0, n = elements.size(); i < n && left >= 0; i++) {
-      Reply element = elements.get(i);
-      if (element instanceof Reply.Bulk bulk) {
-        left -= FRAMING_BYTES + (long) bulk.length();
-      } else if (element instanceof Reply.Double) {
-        left -= FRAMING_BYTES;
-      } else {
-        left = subtract(left, element);
-      }
-    }
-    return left;
   }
 }
