@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Records the level-5 fixtures of EarlierDataTest into this script's directory: search indexes, long strings and scripts across shards.
 
-Usage: record-level-5.py FLOTILLA PORT, where FLOTILLA is bin/flotilla of a release whose newest feature level is 5.
+Usage: record-level-5.py FLOTILLA PORT [archive], where FLOTILLA is bin/flotilla of a release whose newest feature level is 5.
 """
 import json
 import sys
