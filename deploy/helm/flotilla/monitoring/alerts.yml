@@ -181,6 +181,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} keeps receiving requests without a valid cluster secret. Find the caller's address in its log."
           manual: docs/security.md#the-cluster-secret
+      - alert: FlotillaUpgradeFinalizesSoon
+        expr: flotilla_upgrade_finalization_seconds >= 0 and flotilla_upgrade_finalization_seconds < 12 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The upgrade finalizes itself within 12 hours. To keep rollbacks possible, hold it."
+          manual: docs/upgrading.md#finalize-the-upgrade
+      - alert: FlotillaUpgradeHeld
+        expr: flotilla_upgrade_held == 1
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "The upgrade is held, so the cluster lacks the new version's fixes. Finalize it, or roll back."
+          manual: docs/upgrading.md#finalize-the-upgrade
       - alert: FlotillaCopyIsRunning
         expr: flotilla_copies_refused > 0
         for: 2m

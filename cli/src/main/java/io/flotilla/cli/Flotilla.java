@@ -148,6 +148,7 @@ final class Flotilla implements Runnable {
             .addSubcommand(
                 new CommandLine(new UpgradeCommand())
                     .addSubcommand(new UpgradeCommand.Status(context))
+                    .addSubcommand(new UpgradeCommand.Hold(context))
                     .addSubcommand(new UpgradeCommand.Finalize(context)))
             .addSubcommand(
                 new CommandLine(new AclCommand()).addSubcommand(new AclCommand.Import(context)))

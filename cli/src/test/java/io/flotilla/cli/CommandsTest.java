@@ -221,6 +221,12 @@ final class CommandsTest {
             .build();
     assertThat(executeAt7300("upgrade", "status")).isEqualTo(0);
     assertThat(out.toString()).contains("0.2.0").contains("`flotilla upgrade finalize`");
+    assertThat(execute("upgrade", "hold")).isZero();
+    assertThat(admin.requests)
+        .contains(
+            SetConfigRequest.newBuilder().setName("flotilla-upgrade-hold").setValue("1").build());
+    admin.upgrade = admin.upgrade.toBuilder().setFeatureLevel(2).build();
+    assertThat(execute("upgrade", "hold")).isEqualTo(ExitCode.REFUSED.number());
     assertThat(execute("upgrade", "finalize")).isEqualTo(0);
     assertThat(out.toString())
         .endsWith(

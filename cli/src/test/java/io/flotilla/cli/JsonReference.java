@@ -93,7 +93,7 @@ final class JsonReference {
           document(ReplaceNodeProgress.getDescriptor(), "node replace"),
           document(DrainResponse.getDescriptor(), "node drain", "node undrain"),
           document(StopResponse.getDescriptor(), "node stop"),
-          document(UpgradeStatus.getDescriptor(), "upgrade status"),
+          document(UpgradeStatus.getDescriptor(), "upgrade status", "upgrade hold"),
           document(FinalizeUpgradeResponse.getDescriptor(), "upgrade finalize"),
           document(ImportUsersResponse.getDescriptor(), "acl import"),
           document(InitResponse.getDescriptor(), "init"));

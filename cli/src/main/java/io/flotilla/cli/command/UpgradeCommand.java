@@ -2,11 +2,13 @@ package io.flotilla.cli.command;
 
 import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
+import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.GetUpgradeRequest;
 import io.flotilla.proto.admin.NodeProgram;
+import io.flotilla.proto.admin.SetConfigRequest;
 import io.flotilla.proto.admin.UpgradeStatus;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -16,7 +18,7 @@ import picocli.CommandLine.Command;
  * {@code flotilla upgrade}: shows the state of a version upgrade and performs its last,
  * irreversible step.
  */
-@Command(name = "upgrade", description = "Check or finalize a version upgrade.")
+@Command(name = "upgrade", description = "Check, hold or finalize a version upgrade.")
 public final class UpgradeCommand {
 
   /** {@code flotilla upgrade status}. */
@@ -33,8 +35,7 @@ public final class UpgradeCommand {
     @Override
     public Integer call() {
       try (AdminSession session = connection.open(context)) {
-        UpgradeStatus status =
-            session.query(s -> s.getUpgrade(GetUpgradeRequest.getDefaultInstance()));
+        UpgradeStatus status = query(session);
         ViewCommands.show(
             context,
             output,
@@ -67,6 +68,54 @@ public final class UpgradeCommand {
         return ExitCode.OK.number();
       }
     }
+  }
+
+  /** {@code flotilla upgrade hold}. */
+  @Command(
+      name = "hold",
+      description = {
+        "Keep the cluster from finalizing this upgrade by itself, so that it can be rolled back.",
+        "The hold ends with `flotilla upgrade finalize`, and does not apply to the next upgrade."
+      })
+  public static final class Hold extends ClusterCommand {
+    public Hold(CliContext context) {
+      super(context);
+    }
+
+    @Override
+    public Integer call() {
+      try (AdminSession session = connection.open(context)) {
+        UpgradeStatus before = query(session);
+        SetConfigRequest request =
+            SetConfigRequest.newBuilder()
+                .setName("flotilla-upgrade-hold")
+                .setValue(Integer.toString(before.getFeatureLevel()))
+                .build();
+        if (before.getNewestLevel() > before.getFeatureLevel()) {
+          session.change(s -> s.setConfig(request));
+        }
+        // The upgrade may have been finalized between the two calls.
+        UpgradeStatus status = query(session);
+        if (status.getNewestLevel() == status.getFeatureLevel()) {
+          throw new CliException(
+              ExitCode.REFUSED,
+              "no-upgrade",
+              nextStep(status) + " An upgrade can be held once one node runs the new version.");
+        }
+        ViewCommands.show(
+            context,
+            output,
+            status,
+            p ->
+                "The cluster stays at feature level %d until `flotilla upgrade finalize`.%n"
+                    .formatted(status.getFeatureLevel()));
+        return ExitCode.OK.number();
+      }
+    }
+  }
+
+  private static UpgradeStatus query(AdminSession session) {
+    return session.query(s -> s.getUpgrade(GetUpgradeRequest.getDefaultInstance()));
   }
 
   /** Returns advice on the operator's next step. */

@@ -351,14 +351,29 @@ public final class AdminService extends AdminGrpc.AdminImplBase {
           ClusterContext cluster = cluster();
           FinalizeUpgradeResponse done = upgrade(cluster).complete();
           if (done.getFeatureLevel() > done.getPreviousLevel()) {
-            // An older version rejects a snapshot of the new level, but cannot always detect that
-            // level from the log.
-            var unused =
-                executor.submit(
-                    () -> snapshots.take(cluster, TakeSnapshotRequest.getDefaultInstance()));
+            snapshotNewLevel(cluster);
           }
           return done;
         });
+  }
+
+  /** Commits an entry that raises the feature level, as a finalization does. Blocks. */
+  public void raiseLevel(MetadataEntry entry) {
+    ClusterContext cluster = cluster();
+    try {
+      upgrade(cluster).raise(entry);
+      snapshotNewLevel(cluster);
+    } catch (InterruptedException e) {
+      Thread.currentThread().interrupt();
+    } catch (Exception e) {
+      log.warn("cannot finalize the upgrade, retrying: cause={}", e.getMessage());
+    }
+  }
+
+  /** An older version rejects such a snapshot, but cannot always detect the level from the log. */
+  private void snapshotNewLevel(ClusterContext cluster) {
+    var unused =
+        executor.submit(() -> snapshots.take(cluster, TakeSnapshotRequest.getDefaultInstance()));
   }
 
   private UpgradeFinalizer upgrade(ClusterContext cluster) {

@@ -211,6 +211,7 @@ final class ClusterStatuses {
                 .sorted()
                 .toList())
         .addAllWarnings(LeaderZoneWarnings.of(state, shards))
+        .addAllWarnings(UpgradeTimer.warnings(state, responses.values()))
         .addAllWarnings(ArchiveWarnings.of(responses.values()))
         .addAllWarnings(RedisReplicaWarnings.of(nodes, state.getLiveMigration()))
         .addAllWarnings(IndexStatuses.warnings(responses.values()))

@@ -19,8 +19,8 @@ import java.util.concurrent.Callable;
 import java.util.function.Consumer;
 
 /**
- * Finalizes an upgrade on an operator's request. While the cluster is at its old feature level,
- * every node can still be rolled back to the old version.
+ * Finalizes an upgrade. While the cluster is at its old feature level, every node can still be
+ * rolled back to the old version.
  */
 final class UpgradeFinalizer {
   /**
@@ -85,15 +85,22 @@ final class UpgradeFinalizer {
               + String.join(", ", old)
               + ": upgrade those nodes first");
     }
-    metadata.accept(
-        MetadataEntry.newBuilder()
-            .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(level))
-            .build());
+    List<Integer> behind =
+        raise(
+            MetadataEntry.newBuilder()
+                .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(level))
+                .build());
     return FinalizeUpgradeResponse.newBuilder()
         .setPreviousLevel(before.getFeatureLevel())
         .setFeatureLevel(level)
-        .addAllShardsBehind(awaitShards(level))
+        .addAllShardsBehind(behind)
         .build();
+  }
+
+  /** Commits the entry, and returns the shards that have not reached its level in time. */
+  List<Integer> raise(MetadataEntry entry) throws Exception {
+    metadata.accept(entry);
+    return awaitShards(entry.getRaiseFeatureLevel().getLevel());
   }
 
   /** Waits until all shards have reached the level, and returns those that did not in time. */

@@ -21,8 +21,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * Background tasks of the metadata leader: bootstraps the cluster, records shard leaders, and
- * balances preferred leaders over the live nodes. It never raises the feature level, which is
- * irreversible and left to an operator.
+ * balances preferred leaders over the live nodes.
  *
  * <p>Stateless except for observed node health. Each {@link #tick} inspects the state and proposes
  * at most one change, the most urgent. The next change waits for that outcome, or for a barrier if

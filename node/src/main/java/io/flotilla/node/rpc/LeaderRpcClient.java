@@ -1,6 +1,5 @@
 package io.flotilla.node.rpc;
 
-import com.google.protobuf.ByteString;
 import io.flotilla.node.clusterwide.ClusterAccess;
 import io.flotilla.node.clusterwide.MetadataMemory;
 import io.flotilla.node.consensus.GroupId;
@@ -120,11 +119,7 @@ public final class LeaderRpcClient implements ClusterAccess {
   }
 
   /** Empty if the node does not respond. */
-  public ByteString usersDigest(Node member) {
-    return statusOrEmpty(member).getUsersDigest();
-  }
-
-  private LocalStatusResponse statusOrEmpty(Node member) {
+  public LocalStatusResponse statusOrEmpty(Node member) {
     try {
       LocalStatusResponse response = status(member);
       return response.getNode().getNodeId().equals(member.getId())

@@ -235,7 +235,7 @@ final class ClientServer {
             nodeUsers,
             connections,
             knownNodes,
-            rpc.leaders()::usersDigest,
+            member -> rpc.leaders().statusOrEmpty(member).getUsersDigest(),
             Thread::startVirtualThread);
     catchUp = new MetadataCatchUp(views, () -> usersCatchUp.observe(barrier(node.member())));
     sessionContext.checkMetadataWith(catchUp::isDone);

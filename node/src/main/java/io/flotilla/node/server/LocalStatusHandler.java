@@ -114,6 +114,7 @@ final class LocalStatusHandler implements StatusHandler {
         LocalStatusResponse.newBuilder()
             .setUsersVersion(users.enforcedVersion())
             .setUsersDigest(users.digest())
+            .setUpgradedSeconds(state.upgradeTimer().elapsed().toSeconds())
             .setArchiveLagMillis(state.archiveLagMillis())
             .addAllSearchIndexes(state.searchIndexes());
     Runtime runtime = Runtime.getRuntime();

@@ -34,6 +34,7 @@ import io.flotilla.node.tls.ClusterSecret;
 import io.flotilla.node.tls.NodeTls;
 import io.flotilla.proto.metadata.Node;
 import io.flotilla.statemachine.command.Command;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
@@ -506,6 +507,14 @@ final class NodeMeters implements AutoCloseable {
         "flotilla.tls.rejected.connections",
         "Connections closed because they were plaintext or the TLS handshake failed.",
         () -> node.tls().rejected());
+    metrics.gauge(
+        "flotilla.upgrade.finalization.seconds",
+        "Time until the upgrade finalizes itself; -1 if that is not scheduled.",
+        () -> node.state().upgradeTimer().remaining().map(Duration::toSeconds).orElse(-1L));
+    metrics.gauge(
+        "flotilla.upgrade.held",
+        "1 if an operator has held the upgrade at the previous feature level.",
+        () -> node.state().upgradeTimer().isHeld() ? 1 : 0);
     metrics.gauge(
         "flotilla.secret.required",
         "1 if other nodes must authenticate with the cluster secret.",

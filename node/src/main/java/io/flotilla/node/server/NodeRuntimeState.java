@@ -1,5 +1,6 @@
 package io.flotilla.node.server;
 
+import io.flotilla.node.admin.UpgradeTimer;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.psync.RedisReplicas;
 import io.flotilla.node.raft.storage.LoadProgress;
@@ -30,6 +31,7 @@ final class NodeRuntimeState {
   private final long startedNanos = System.nanoTime();
   private final long startedMillis = System.currentTimeMillis();
   private final LoadProgress loadProgress = new LoadProgress();
+  private final UpgradeTimer upgradeTimer = new UpgradeTimer(System::nanoTime);
   private volatile @Nullable NodeCoordinator coordinator;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
@@ -107,6 +109,10 @@ final class NodeRuntimeState {
 
   void setArchiveLag(LongSupplier lagMillis) {
     archiveLag = lagMillis;
+  }
+
+  UpgradeTimer upgradeTimer() {
+    return upgradeTimer;
   }
 
   long archiveLagMillis() {

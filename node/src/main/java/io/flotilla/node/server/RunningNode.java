@@ -6,7 +6,9 @@ import com.sun.net.httpserver.HttpExchange;
 import io.flotilla.node.acl.LocalAclUsers;
 import io.flotilla.node.admin.AdminServer;
 import io.flotilla.node.admin.AdminService;
+import io.flotilla.node.admin.AutomaticFinalization;
 import io.flotilla.node.admin.ClockService;
+import io.flotilla.node.admin.UpgradeTimer;
 import io.flotilla.node.audit.AuditLog;
 import io.flotilla.node.backup.LocalBackupSnapshots;
 import io.flotilla.node.backup.Persistence;
@@ -185,6 +187,7 @@ public final class RunningNode implements AutoCloseable {
   private final NodeTls tls;
   private final ClusterSecret secret;
   private final LocalAclUsers users;
+  private final AdminService admin;
   private final DiskGuard disk;
   private final AdvertisedName advertisedName;
   private final NodeHealth health;
@@ -475,7 +478,7 @@ public final class RunningNode implements AutoCloseable {
       meters.clients(clientServer);
       clientServer.sessionContext().auditTo(audit);
       meters.archive(archive);
-      AdminService admin =
+      admin =
           new AdminService(
               localNode,
               rpc,
@@ -734,6 +737,7 @@ public final class RunningNode implements AutoCloseable {
     if (users.areOutdated()) {
       clientServer.catchUp().advance(); // Clients are waiting.
     }
+    startUpgradeTimer(metadata, nonBlocking, transfers);
     resources.push(archive.start());
     LocalIndexes indexes =
         resources.push(clientServer.search().start(shards, directory, disk, tasks));
@@ -783,6 +787,23 @@ public final class RunningNode implements AutoCloseable {
         self.getName(),
         self.getId(),
         System.currentTimeMillis() - state.startedMillis());
+  }
+
+  private void startUpgradeTimer(MetadataGroup metadata, Ticker ticker, ExecutorService threads) {
+    UpgradeTimer timer = state.upgradeTimer();
+    views.subscribe(view -> timer.observe(metadata.state()));
+    timer.observe(metadata.state());
+    AutomaticFinalization task =
+        new AutomaticFinalization(
+            timer,
+            metadata::state,
+            metadata.log()::isLeaderReady,
+            rpc.leaders()::statusOrEmpty,
+            admin::raiseLevel);
+    ticker.every(
+        PeriodicTasks.IDLE_PERIOD,
+        "finalizing an upgrade",
+        new BlockingTask(threads, task::hasWork, task::run));
   }
 
   /** Counts this node's replicas, and one of the metadata group. */
@@ -1033,6 +1054,10 @@ public final class RunningNode implements AutoCloseable {
 
   boolean hasCurrentMetadata() {
     return clientServer.catchUp().isDone();
+  }
+
+  UpgradeTimer upgradeTimer() {
+    return state.upgradeTimer();
   }
 
   MaxmemoryLimit dataLimit() {

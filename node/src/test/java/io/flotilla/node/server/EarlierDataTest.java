@@ -5,14 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
 import com.google.protobuf.ByteString;
+import io.flotilla.node.admin.UpgradeTimer;
+import io.flotilla.node.archive.recovery.RecoveryTasks;
 import io.flotilla.node.consensus.GroupId;
 import io.flotilla.node.session.RespClient;
 import io.flotilla.proto.admin.AdminGrpc;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.ImportBegin;
 import io.flotilla.proto.admin.ImportExisting;
 import io.flotilla.proto.admin.ImportRequest;
+import io.flotilla.proto.admin.SetConfigRequest;
+import io.flotilla.proto.admin.StatusRequest;
+import io.flotilla.proto.recovery.RecoveryEvent;
+import io.flotilla.proto.recovery.RecoveryRequest;
 import io.flotilla.statemachine.apply.ConsistencyCheckResult;
 import io.flotilla.statemachine.command.FeatureLevel;
 import io.flotilla.testing.TestTimeouts;
@@ -23,15 +30,19 @@ import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.UUID;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
 import java.util.zip.ZipInputStream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /**
  * A new version must read everything that a released version wrote. Each fixture directory holds a
@@ -43,7 +54,8 @@ import org.junit.jupiter.api.io.TempDir;
  * them, both before and after the snapshot. The script record-level-3.py kills a node with two
  * shards and three databases, whose last writes are only in its journal. The script
  * record-level-4.py logs transactions across shards with TTLs, and scripts with undeclared keys.
- * The script record-level-5.py adds search indexes with their files, and long strings.
+ * The script record-level-5.py adds search indexes with their files, and long strings. The script
+ * record-level-6.py adds altered indexes, users and libraries. Both also record an archive.
  */
 @Tag("cluster")
 class EarlierDataTest {
@@ -54,7 +66,7 @@ class EarlierDataTest {
     return requireNonNull(EarlierDataTest.class.getResourceAsStream(name), name);
   }
 
-  private static void unpack(String name, Path to) throws IOException {
+  static void unpack(String name, Path to) throws IOException {
     try (ZipInputStream zip = new ZipInputStream(resource(name))) {
       for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
         Path file = to.resolve(entry.getName());
@@ -102,7 +114,7 @@ class EarlierDataTest {
         .build();
   }
 
-  private static FinalizeUpgradeResponse finalizeUpgrade(NodesInProcess nodes) {
+  static FinalizeUpgradeResponse finalizeUpgrade(NodesInProcess nodes) {
     ManagedChannel channel = adminChannel(nodes);
     try {
       return AdminGrpc.newBlockingStub(channel)
@@ -214,6 +226,77 @@ class EarlierDataTest {
       nodes.startAll();
       assertRecordedDigests(nodes, 5);
       assertPlainRepliesBeforeAndAfterUpgrade(nodes, 5);
+    }
+  }
+
+  @Test
+  void level6DataReplaysToRecordedDigestsAndSurvivesUpgrade() throws Exception {
+    unpack("data-of-level-6.zip", directory.resolve("n1"));
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      assertRecordedDigests(nodes, 6);
+      assertPlainRepliesBeforeAndAfterUpgrade(nodes, 6);
+    }
+  }
+
+  @Test
+  void level6ClusterFinalizesItselfAfterADayUnlessHeld() throws Exception {
+    unpack("data-of-level-6.zip", directory.resolve("n1"));
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      UpgradeTimer timer = nodes.node("n1").upgradeTimer();
+      ManagedChannel channel = adminChannel(nodes);
+      try {
+        AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(channel);
+        Supplier<ClusterStatus> status = () -> admin.status(StatusRequest.getDefaultInstance());
+        SetConfigRequest.Builder hold =
+            SetConfigRequest.newBuilder().setName("flotilla-upgrade-hold");
+        await().until(() -> status.get().getWarningsList().toString().contains("itself in 2"));
+
+        var unused = admin.setConfig(hold.setValue("6").build());
+        await().until(timer::isHeld);
+        timer.adopt(Duration.ofDays(1));
+        assertThat(timer.remaining()).isEmpty();
+        assertThat(status.get().getWarningsList()).anyMatch(each -> each.contains("is held"));
+
+        unused = admin.setConfig(hold.setValue("0").build());
+        await().until(() -> timer.remaining().isPresent());
+        timer.adopt(Duration.ofDays(1));
+        await().until(() -> status.get().getFeatureLevel() == FeatureLevel.NEWEST);
+        assertThat(status.get().getWarningsList()).noneMatch(each -> each.contains("upgrade"));
+      } finally {
+        channel.shutdownNow();
+      }
+      assertReplies(nodes, "plain", recordedReplies(6));
+    }
+  }
+
+  @ParameterizedTest
+  @ValueSource(ints = {5, 6})
+  void archiveIsVerifiedAndRestoredIntoNewCluster(int level) throws Exception {
+    unpack("archive-of-level-" + level + ".zip", directory);
+    Path file = directory.resolve("export.rdb");
+    RecoveryRequest.Builder request =
+        RecoveryRequest.newBuilder()
+            .setZone("UTC")
+            .setUrl(directory.resolve("archive").toString())
+            .setWorkDirectory(Files.createDirectory(directory.resolve("work")).toString());
+    List<RecoveryEvent> events = new ArrayList<>();
+    RecoveryTasks.run(request.setVerify(true).build(), "test", events::add);
+    assertThat(events.getLast().hasVerification()).as("%s", events).isTrue();
+    assertThat(events.getLast().getVerification().getProblemsList()).isEmpty();
+    request.getExportBuilder().setFile(file.toString());
+    RecoveryTasks.run(request.build(), "test", events::add);
+    assertThat(events.getLast().hasExport()).as("%s", events).isTrue();
+
+    try (NodesInProcess nodes =
+        new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
+      nodes.startAll();
+      restore(nodes, Files.readAllBytes(file));
+      List<String> replies = Files.readAllLines(directory.resolve("answers.txt"));
+      await("the indexes").untilAsserted(() -> assertReplies(nodes, "plain", replies));
     }
   }
 

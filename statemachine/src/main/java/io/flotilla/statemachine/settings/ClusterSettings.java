@@ -146,6 +146,12 @@ public final class ClusterSettings {
           .describedAs(
               "Whether reads after READONLY are stale or linearizable, for which a replica first contacts its leader.");
 
+  /** Needs no level: shards do not use it, and older nodes never finalize by themselves. */
+  public static final ClusterSetting<Long> UPGRADE_HOLD =
+      range("flotilla-upgrade-hold", 0, 1000, 0)
+          .describedAs(
+              "The feature level that the cluster does not leave by itself. flotilla upgrade hold sets it.");
+
   public static final ClusterSetting<Long> REBUILD_AFTER =
       number("flotilla-rebuild-after", new Numeric(Unit.SECONDS, 0, Integer.MAX_VALUE), 0)
           .inNewClusters("1800")
