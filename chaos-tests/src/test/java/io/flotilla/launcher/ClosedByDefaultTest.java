@@ -188,7 +188,7 @@ final class ClosedByDefaultTest {
         try {
           files.add(Files.readSymbolicLink(descriptor).toString());
         } catch (NoSuchFileException closed) {
-          continue;
+          // It was not a listener, because those stay open.
         }
       }
     }

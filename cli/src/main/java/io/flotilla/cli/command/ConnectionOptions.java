@@ -248,8 +248,9 @@ final class ConnectionOptions {
     // Another account could otherwise make this one send any file as the token, to any host.
     Supplier<ClusterFiles> inDirectory =
         () -> isNamed || isOwn(path) ? ClusterFiles.inDirectory(path) : ClusterFiles.NONE;
+    Path nodeFile = context.nodeFile();
     Supplier<ClusterFiles> installed =
-        () -> ClusterFiles.of(Stream.ofNullable(context.nodeFile()).toList());
+        () -> nodeFile == null ? ClusterFiles.NONE : ClusterFiles.of(List.of(nodeFile));
     List<HostPort> named = namedEndpoints(context);
     if (named.isEmpty() || directory != null) {
       ClusterFiles local = inDirectory.get();
