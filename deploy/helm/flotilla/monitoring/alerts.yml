@@ -182,7 +182,7 @@ groups:
           summary: "{{ $labels.instance }} keeps receiving requests without a valid cluster secret. Find the caller's address in its log."
           manual: docs/security.md#the-cluster-secret
       - alert: FlotillaUpgradeFinalizesSoon
-        expr: flotilla_upgrade_finalization_seconds >= 0 and flotilla_upgrade_finalization_seconds < 12 * 3600
+        expr: flotilla_upgrade_finalization_seconds > -1 and flotilla_upgrade_finalization_seconds < 12 * 3600
         for: 5m
         labels: {severity: warning}
         annotations:

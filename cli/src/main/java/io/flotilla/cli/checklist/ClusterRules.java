@@ -32,7 +32,7 @@ final class ClusterRules {
 
   /** The beginnings of the warnings of a status that other checks report. */
   private static final List<String> CHECKED_WARNINGS =
-      List.of("the cluster tolerates no node failure", "the writes of the last", "the upgrade ");
+      List.of("the cluster tolerates no node failure", "the writes of the last");
 
   private ClusterRules() {}
 

@@ -4,11 +4,15 @@ import io.flotilla.cli.client.AdminSession;
 import io.flotilla.cli.client.CliContext;
 import io.flotilla.cli.client.CliException;
 import io.flotilla.cli.client.ExitCode;
+import io.flotilla.cli.client.HostPort;
+import io.flotilla.proto.admin.ClusterStatus;
 import io.flotilla.proto.admin.FinalizeUpgradeRequest;
 import io.flotilla.proto.admin.FinalizeUpgradeResponse;
 import io.flotilla.proto.admin.GetUpgradeRequest;
+import io.flotilla.proto.admin.IdentifyRequest;
 import io.flotilla.proto.admin.NodeProgram;
 import io.flotilla.proto.admin.SetConfigRequest;
+import io.flotilla.proto.admin.StatusRequest;
 import io.flotilla.proto.admin.UpgradeStatus;
 import java.util.List;
 import java.util.stream.Collectors;
@@ -40,7 +44,12 @@ public final class UpgradeCommand {
             context,
             output,
             status,
-            p -> p.nodeVersions(status.getNodesList()) + "\n" + nextStep(status) + "\n");
+            p ->
+                p.nodeVersions(status.getNodesList())
+                    + "\n"
+                    + nextStep(status)
+                    + "\n"
+                    + schedule(session));
         return ExitCode.OK.number();
       }
     }
@@ -75,7 +84,7 @@ public final class UpgradeCommand {
       name = "hold",
       description = {
         "Keep the cluster from finalizing this upgrade by itself, so that it can be rolled back.",
-        "The hold ends with `flotilla upgrade finalize`, and does not apply to the next upgrade."
+        "The hold lasts until `flotilla upgrade finalize`, also after a rollback."
       })
   public static final class Hold extends ClusterCommand {
     public Hold(CliContext context) {
@@ -84,24 +93,23 @@ public final class UpgradeCommand {
 
     @Override
     public Integer call() {
+      UpgradeStatus before;
+      HostPort upgraded;
       try (AdminSession session = connection.open(context)) {
-        UpgradeStatus before = query(session);
+        before = query(session);
+        requireUnfinalized(before, before.getNewestLevel() > before.getFeatureLevel());
+        upgraded = upgradedNode(session, before.getNewestLevel());
+      }
+      try (AdminSession session = connection.open(context, upgraded, TopologyCommand.TIMEOUT)) {
         SetConfigRequest request =
             SetConfigRequest.newBuilder()
                 .setName("flotilla-upgrade-hold")
                 .setValue(Integer.toString(before.getFeatureLevel()))
                 .build();
-        if (before.getNewestLevel() > before.getFeatureLevel()) {
-          session.change(s -> s.setConfig(request));
-        }
-        // The upgrade may have been finalized between the two calls.
+        session.change(s -> s.setConfig(request));
+        // The upgrade may have been finalized meanwhile.
         UpgradeStatus status = query(session);
-        if (status.getNewestLevel() == status.getFeatureLevel()) {
-          throw new CliException(
-              ExitCode.REFUSED,
-              "no-upgrade",
-              nextStep(status) + " An upgrade can be held once one node runs the new version.");
-        }
+        requireUnfinalized(status, status.getFeatureLevel() == before.getFeatureLevel());
         ViewCommands.show(
             context,
             output,
@@ -112,6 +120,40 @@ public final class UpgradeCommand {
         return ExitCode.OK.number();
       }
     }
+  }
+
+  private static void requireUnfinalized(UpgradeStatus status, boolean condition) {
+    if (!condition) {
+      throw new CliException(
+          ExitCode.REFUSED,
+          "no-upgrade",
+          nextStep(status) + " An upgrade can be held once one node runs the new version.");
+    }
+  }
+
+  /** Only such a node knows the setting. */
+  private static HostPort upgradedNode(AdminSession session, int level) {
+    if (session.query(s -> s.identify(IdentifyRequest.getDefaultInstance())).getFeatureLevel()
+        == level) {
+      return session.endpoint();
+    }
+    return clusterStatus(session).getNodesList().stream()
+        .filter(node -> node.getReachable() && node.getFeatureLevel() == level)
+        .map(node -> HostPort.of(node.getAdmin()))
+        .findFirst()
+        .orElse(session.endpoint());
+  }
+
+  private static ClusterStatus clusterStatus(AdminSession session) {
+    return session.query(s -> s.status(StatusRequest.getDefaultInstance()));
+  }
+
+  /** Returns the deadline or the hold as a line, or nothing. */
+  private static String schedule(AdminSession session) {
+    return clusterStatus(session).getWarningsList().stream()
+        .filter(warning -> warning.startsWith("the upgrade "))
+        .map(warning -> "T" + warning.substring(1) + ".\n")
+        .collect(Collectors.joining());
   }
 
   private static UpgradeStatus query(AdminSession session) {

@@ -218,7 +218,6 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
   public @Nullable Supplier<@Nullable Permissions> logIn(String user, byte[] password) {
     AclUser account = users.users().get(user);
     if (account == null
-        || users.areOutdated()
         || user.equals(AclUser.DEFAULT_NAME)
         || !account.acceptsPassword(password)) {
       return null;

@@ -1,5 +1,7 @@
 package io.flotilla.node.admin;
 
+import io.flotilla.proto.admin.NodePhase;
+import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
 import io.flotilla.proto.metadata.Node;
@@ -58,18 +60,13 @@ public final class AutomaticFinalization {
   public void run() {
     MetadataState state = metadata.get();
     timer.observe(state);
-    List<LocalStatusResponse> responses =
-        state.getNodesList().stream().map(statuses).filter(LocalStatusResponse::hasNode).toList();
-    timer.adopt(UpgradeTimer.longestElapsed(responses));
-    hasAskedOthers |= responses.size() >= Math.min(2, state.getNodesCount());
-    // A node that is down may be in the middle of a rollback, and could then never start again.
-    long upgraded =
-        responses.stream()
-            .filter(each -> each.getNode().getFeatureLevel() == FeatureLevel.NEWEST)
-            .count();
-    if (isDue() && upgraded == state.getNodesCount()) {
+    List<LocalStatusResponse> responses = state.getNodesList().stream().map(statuses).toList();
+    List<LocalStatusResponse> current = UpgradeTimer.current(state, responses);
+    timer.adopt(UpgradeTimer.longestElapsed(current));
+    hasAskedOthers |= current.size() >= Math.min(2, state.getNodesCount());
+    if (isDue() && responses.stream().allMatch(each -> runsWell(each.getNode()))) {
       log.info(
-          "finalizing the upgrade, because all nodes have run this version for a day: level={}",
+          "finalizing the upgrade, because all nodes were upgraded a day ago: level={}",
           FeatureLevel.NEWEST);
       raise.accept(
           MetadataEntry.newBuilder()
@@ -77,5 +74,13 @@ public final class AutomaticFinalization {
               .setRaiseFeatureLevel(RaiseFeatureLevel.newBuilder().setLevel(FeatureLevel.NEWEST))
               .build());
     }
+  }
+
+  /** A node that is down or keeps crashing may need a rollback, or be in the middle of one. */
+  private static boolean runsWell(NodeStatus node) {
+    return node.getFeatureLevel() == FeatureLevel.NEWEST
+        && node.getUptimeSeconds() >= UpgradeTimer.MIN_UPTIME.toSeconds()
+        && (node.getPhase() == NodePhase.NODE_PHASE_SERVING
+            || node.getPhase() == NodePhase.NODE_PHASE_DRAINED);
   }
 }

@@ -19,12 +19,16 @@ public final class UpgradeTimer {
   /** How long a rollback stays possible without a hold. */
   static final Duration DELAY = Duration.ofDays(1);
 
+  /** How long each node must have run since its last start. */
+  static final Duration MIN_UPTIME = Duration.ofHours(1);
+
   /** Raising a lower level can start eviction and widen ACL categories. */
   static final int FIRST_AUTOMATIC_LEVEL = 6;
 
   private final LongSupplier nanos;
   private @Nullable Long sinceNanos;
   private boolean held;
+  private long version;
 
   public UpgradeTimer(LongSupplier nanos) {
     this.nanos = nanos;
@@ -47,6 +51,10 @@ public final class UpgradeTimer {
 
   /** Call with each new state. A rollback of any node, or a hold, starts the period again. */
   public synchronized void observe(MetadataState state) {
+    if (state.getVersion() < version) {
+      return;
+    }
+    version = state.getVersion();
     held = isHeld(state);
     if (held || !isPending(state)) {
       sinceNanos = null;
@@ -56,7 +64,7 @@ public final class UpgradeTimer {
   }
 
   /** Continues another node's measurement, so that restarts do not postpone the finalization. */
-  public synchronized void adopt(Duration elapsed) {
+  synchronized void adopt(Duration elapsed) {
     if (sinceNanos != null && elapsed.compareTo(elapsed()) > 0) {
       sinceNanos = nanos.getAsLong() - elapsed.toNanos();
     }
@@ -90,14 +98,20 @@ public final class UpgradeTimer {
     if (!isPending(state)) {
       return List.of();
     }
-    Duration left = remainingAfter(longestElapsed(nodes));
+    Duration left = remainingAfter(longestElapsed(current(state, nodes)));
     long minutes = Math.ceilDiv(left.toSeconds(), 60);
     return List.of(
         "the upgrade finalizes itself %s, which ends rollbacks: \"flotilla upgrade hold\" prevents that"
             .formatted(
                 left.isZero()
-                    ? "once all nodes respond"
+                    ? "once every node has served for an hour"
                     : "in %d h %d min".formatted(minutes / 60, minutes % 60)));
+  }
+
+  /** A node that has not applied this state may have missed a rollback. */
+  static List<LocalStatusResponse> current(
+      MetadataState state, Collection<LocalStatusResponse> nodes) {
+    return nodes.stream().filter(each -> each.getUsersVersion() >= state.getVersion()).toList();
   }
 
   static Duration longestElapsed(Collection<LocalStatusResponse> nodes) {

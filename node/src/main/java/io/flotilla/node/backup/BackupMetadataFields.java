@@ -44,6 +44,9 @@ public final class BackupMetadataFields implements ClusterStateImporter {
       if (setting == null) {
         return Kind.REJECTED_SETTING;
       }
+      if (setting.equals(ClusterSettings.UPGRADE_HOLD)) {
+        return Kind.NONE; // It could release the hold of a later upgrade.
+      }
       try {
         String valid = setting.validate(new String(value, StandardCharsets.UTF_8), featureLevel);
         entry.setPutSetting(PutSetting.newBuilder().setName(setting.name()).setValue(valid));

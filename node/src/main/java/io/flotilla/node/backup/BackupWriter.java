@@ -16,7 +16,6 @@ import io.flotilla.statemachine.rdb.ListpackDialect;
 import io.flotilla.statemachine.rdb.RdbFileWriter;
 import io.flotilla.statemachine.rdb.RdbSink;
 import io.flotilla.statemachine.rdb.RdbVersion;
-import io.flotilla.statemachine.settings.ClusterSettings;
 import java.util.Collections;
 import java.util.List;
 import java.util.TreeSet;
@@ -93,12 +92,8 @@ final class BackupWriter {
     file.aux("flotilla-cluster", Ascii.bytes(metadata.getClusterId()));
     file.aux(ClusterBackup.SNAPSHOT_MILLIS, Ascii.bytes("" + snapshotMillis));
     for (Setting setting : metadata.getSettingsList()) {
-      // A restore must not release the hold of a later upgrade.
-      if (!setting.getName().equals(ClusterSettings.UPGRADE_HOLD.name())) {
-        file.aux(
-            ClusterBackup.SETTING_PREFIX + setting.getName(),
-            setting.getValueBytes().toByteArray());
-      }
+      file.aux(
+          ClusterBackup.SETTING_PREFIX + setting.getName(), setting.getValueBytes().toByteArray());
     }
     for (User user : metadata.getUsersList()) {
       file.aux(

@@ -12,9 +12,11 @@ import io.flotilla.node.transactions.NodeCoordinator;
 import io.flotilla.proto.admin.NodeEnvironment;
 import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.nodes.LocalStatusResponse.LocalIndex;
+import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -31,7 +33,8 @@ final class NodeRuntimeState {
   private final long startedNanos = System.nanoTime();
   private final long startedMillis = System.currentTimeMillis();
   private final LoadProgress loadProgress = new LoadProgress();
-  private final UpgradeTimer upgradeTimer = new UpgradeTimer(System::nanoTime);
+  private final UpgradeTimer upgradeTimer = new UpgradeTimer(this::uptimeNanos);
+  private final AtomicLong skippedNanos = new AtomicLong();
   private volatile @Nullable NodeCoordinator coordinator;
   private volatile NodePhase phase = NodePhase.NODE_PHASE_LOADING;
   private volatile @Nullable ClusterMember member;
@@ -63,7 +66,16 @@ final class NodeRuntimeState {
   }
 
   long uptimeSeconds() {
-    return TimeUnit.NANOSECONDS.toSeconds(System.nanoTime() - startedNanos);
+    return TimeUnit.NANOSECONDS.toSeconds(uptimeNanos());
+  }
+
+  private long uptimeNanos() {
+    return System.nanoTime() - startedNanos + skippedNanos.get();
+  }
+
+  /** For tests. */
+  void advanceUptime(Duration time) {
+    skippedNanos.addAndGet(time.toNanos());
   }
 
   @Nullable ShardReplica replicaOf(GroupId shard) {

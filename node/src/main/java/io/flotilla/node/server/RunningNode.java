@@ -1056,8 +1056,8 @@ public final class RunningNode implements AutoCloseable {
     return clientServer.catchUp().isDone();
   }
 
-  UpgradeTimer upgradeTimer() {
-    return state.upgradeTimer();
+  NodeRuntimeState state() {
+    return state;
   }
 
   MaxmemoryLimit dataLimit() {

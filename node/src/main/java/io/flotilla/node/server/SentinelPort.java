@@ -113,7 +113,11 @@ final class SentinelPort implements AutoCloseable {
   private void check(SentinelView view, RespServer.Sessions sessions) {
     lock.lock();
     try {
-      if (server == null && !closed && view.hasAnswer() && !view.isCutOff()) {
+      if (server == null
+          && !closed
+          && clients.hasCurrentUsers()
+          && view.hasAnswer()
+          && !view.isCutOff()) {
         server = RespServer.start(options, clients.loops(), sessions);
       } else if (server != null && view.isCutOff()) {
         log.warn(

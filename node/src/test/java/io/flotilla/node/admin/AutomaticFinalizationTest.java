@@ -3,6 +3,7 @@ package io.flotilla.node.admin;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import io.flotilla.node.commands.NodeCommands;
+import io.flotilla.proto.admin.NodePhase;
 import io.flotilla.proto.admin.NodeStatus;
 import io.flotilla.proto.metadata.MetadataEntry;
 import io.flotilla.proto.metadata.MetadataState;
@@ -40,7 +41,12 @@ final class AutomaticFinalizationTest {
 
   private static LocalStatusResponse status(int level, Duration elapsed) {
     return LocalStatusResponse.newBuilder()
-        .setNode(NodeStatus.newBuilder().setFeatureLevel(level))
+        .setNode(
+            NodeStatus.newBuilder()
+                .setFeatureLevel(level)
+                .setPhase(NodePhase.NODE_PHASE_SERVING)
+                .setUptimeSeconds(3600))
+        .setUsersVersion(42)
         .setUpgradedSeconds(elapsed.toSeconds())
         .build();
   }
@@ -111,14 +117,30 @@ final class AutomaticFinalizationTest {
   }
 
   @Test
-  void waitsForANodeThatIsDownOrHasNotRegisteredItsRollback() {
+  void waitsForANodeThatIsDownCrashesOrHasNotRegisteredItsRollback() {
     other = LocalStatusResponse.getDefaultInstance();
     passHours(30);
     other = status(OLD, Duration.ZERO);
     passHours(1);
+    LocalStatusResponse.Builder upgraded = status(FeatureLevel.NEWEST, Duration.ZERO).toBuilder();
+    upgraded.getNodeBuilder().setUptimeSeconds(30);
+    other = upgraded.build();
+    passHours(1);
+    upgraded.getNodeBuilder().setUptimeSeconds(3600).setPhase(NodePhase.NODE_PHASE_LOADING);
+    other = upgraded.build();
+    passHours(1);
 
     assertThat(raised).isEmpty();
-    assertThat(warnings()).singleElement().asString().contains("once all nodes respond");
+    assertThat(warnings()).singleElement().asString().contains("once every node has served");
+  }
+
+  @Test
+  void timeOfANodeThatMissedChangesIsIgnored() {
+    other =
+        status(FeatureLevel.NEWEST, Duration.ofHours(30)).toBuilder().setUsersVersion(41).build();
+    passHours(23);
+
+    assertThat(raised).isEmpty();
   }
 
   @Test

@@ -246,7 +246,8 @@ class EarlierDataTest {
     try (NodesInProcess nodes =
         new NodesInProcess(directory, 1).withStableLeaders().withPlainPorts()) {
       nodes.startAll();
-      UpgradeTimer timer = nodes.node("n1").upgradeTimer();
+      NodeRuntimeState node = nodes.node("n1").state();
+      UpgradeTimer timer = node.upgradeTimer();
       ManagedChannel channel = adminChannel(nodes);
       try {
         AdminGrpc.AdminBlockingStub admin = AdminGrpc.newBlockingStub(channel);
@@ -257,13 +258,13 @@ class EarlierDataTest {
 
         var unused = admin.setConfig(hold.setValue("6").build());
         await().until(timer::isHeld);
-        timer.adopt(Duration.ofDays(1));
+        node.advanceUptime(Duration.ofDays(1));
         assertThat(timer.remaining()).isEmpty();
         assertThat(status.get().getWarningsList()).anyMatch(each -> each.contains("is held"));
 
         unused = admin.setConfig(hold.setValue("0").build());
         await().until(() -> timer.remaining().isPresent());
-        timer.adopt(Duration.ofDays(1));
+        node.advanceUptime(Duration.ofDays(1));
         await().until(() -> status.get().getFeatureLevel() == FeatureLevel.NEWEST);
         assertThat(status.get().getWarningsList()).noneMatch(each -> each.contains("upgrade"));
       } finally {
