@@ -89,6 +89,13 @@ final class CommandAudit {
     session.context().audit(session.connection(), user, name, target, outcome);
   }
 
+  /** Records that a script has called the command. A limit may have undone the script since. */
+  static void recordScriptCall(Session session, String name) {
+    SessionContext context = session.context();
+    String user = context.registry().authenticator().userOf(session);
+    context.audit(session.connection(), user, name, "script", "called");
+  }
+
   private static String names(byte[][] argv, int first, int step) {
     return IntStream.iterate(first, i -> i < argv.length, i -> i + step)
         .limit(AuditRecord.MAX_CHARS)

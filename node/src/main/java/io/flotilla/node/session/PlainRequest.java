@@ -220,6 +220,12 @@ final class PlainRequest implements ForwardedRequest {
     request.clientRequest().addExecutionTime(executionNanos);
     if (!scriptCalls.isEmpty()) {
       request.session.context().scriptCalls().report(scriptCalls);
+      for (ScriptCallReport.CommandCount each : scriptCalls.commands()) {
+        BoundCommand called = request.session.context().registry().find(each.fullName());
+        if (called != null && each.calls() > each.failed()) {
+          request.onScriptCalled(called.command());
+        }
+      }
     } else if (reply instanceof Reply.Error error
         && error.code().equals("OOM")
         && request.clientRequest().entry().denyOom()) {

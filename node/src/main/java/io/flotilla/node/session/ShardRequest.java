@@ -15,6 +15,8 @@ import io.flotilla.statemachine.reply.Reply;
 import io.flotilla.statemachine.reply.ReplySize;
 import io.flotilla.statemachine.transactions.Stamping;
 import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -58,6 +60,8 @@ abstract class ShardRequest extends Request {
 
   /** The calls denied to its scripts; reported with the reply. */
   private @Nullable List<Denial> denials;
+
+  private @Nullable Set<String> auditedCalls;
 
   /** Whether the shard has reported the size of the reply. */
   private boolean measured;
@@ -153,7 +157,19 @@ abstract class ShardRequest extends Request {
   }
 
   @Override
+  protected final void onScriptCalled(Command command) {
+    if (session.context().registry().entry(command).isAudited()) {
+      auditedCalls = auditedCalls == null ? new TreeSet<>() : auditedCalls;
+      auditedCalls.add(command.fullName());
+    }
+  }
+
+  @Override
   protected final void onReply(Reply reply) {
+    if (auditedCalls != null) {
+      auditedCalls.forEach(name -> CommandAudit.recordScriptCall(session, name));
+      auditedCalls = null;
+    }
     if (denials != null) {
       session.context().registry().authenticator().deniedInScripts(session, denials);
     }

@@ -581,6 +581,9 @@ public abstract class Request {
    */
   protected void denied(List<Denial> denials) {}
 
+  /** Called on the shard loop, before the reply, for each successful call of its scripts. */
+  protected void onScriptCalled(Command command) {}
+
   /**
    * The listener for the calls of its scripts; null if they are reported to this node. Called on
    * the shard loop.

@@ -320,6 +320,9 @@ final class ShardEventPublisher implements StateMachineObserver {
       reportCaughtError(Reply.OK);
       callError = reply instanceof Reply.Error error ? error : null;
       listener.called(command, database, argv, callError != null);
+      if (running != null && callError == null) {
+        running.onScriptCalled(command);
+      }
     }
   }
 

@@ -244,6 +244,27 @@ final class AccessTest {
                     "default,psync,,not-run"));
   }
 
+  @Test
+  void auditLogHasTheFlushesOfScriptsAtBothPorts() throws IOException {
+    try (RespClient plain = plainClient();
+        RespClient cluster = new RespClient(nodes.port("n1", "client"))) {
+      cluster.expect("EVAL return(redis.call('get',KEYS[1])) 1 none", "nil");
+      cluster.expect("EVAL return(redis.call('flushdb')) 1 {a}", "OK");
+      plain.expect("EVAL return(redis.call('flushall')) 0", "OK");
+      plain.expect("SELECT 1", "OK").expect("MULTI", "OK");
+      plain.expect("EVAL return(redis.call('flushdb')) 0", "QUEUED").expect("EXEC", "[OK]");
+    }
+
+    await()
+        .ignoreExceptions()
+        .untilAsserted(() ->
+            assertThat(records("actions.log"))
+                .containsExactly(
+                    "default,flushdb,script,called",
+                    "default,flushall,script,called",
+                    "default,flushdb,script,called"));
+  }
+
   /** The identity, action, target and outcome of each line that has a time and this address. */
   private List<String> records(String file) throws IOException {
     String format =
