@@ -45,11 +45,15 @@ public final class AclEnforcer implements CommandFeature, Authenticator, Request
 
   private static final Logger log = LoggerFactory.getLogger(AclEnforcer.class);
 
-  /** The commands and subcommands that neither show nor change anything that a client stored. */
+  /**
+   * The commands and subcommands that neither show nor change anything that a client stored. They
+   * must include those that set the mode of a pipeline's later commands, such as MULTI.
+   */
   private static final Pattern ALLOWED_WITH_OUTDATED_USERS =
       Pattern.compile(
           "auth|hello|acl\\|whoami|info|ping|echo|quit|reset|select|time|role|readonly|readwrite|asking"
-              + "|command(\\|.*)?|client\\|(id|getname|setname|setinfo)"
+              + "|multi|discard|unwatch|command(\\|.*)?"
+              + "|client\\|(id|getname|setname|setinfo|reply|no-evict|no-touch)"
               + "|cluster\\|(info|myid|myshardid|nodes|shards|slots|keyslot)");
 
   /** A transaction's log entry carries one set of permissions. */

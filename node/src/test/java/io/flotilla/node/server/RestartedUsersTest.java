@@ -40,6 +40,9 @@ final class RestartedUsersTest {
         assertThat(
                 List.of("SUBSCRIBE news", "MONITOR", "KEYS *", "ACL LIST", "SYNC", "SLOWLOG GET"))
             .allSatisfy(command -> assertThat(former.call(command)).contains("LOADING"));
+        former.expect("MULTI", "OK");
+        assertThat(former.call("KEYS *")).contains("LOADING");
+        assertThat(former.call("EXEC")).contains("EXECABORT");
         assertThat(former.call("GET key")).containsAnyOf("LOADING", "CLUSTERDOWN");
 
         nodes.start(List.of("n1", "n2"), nodes.names());
