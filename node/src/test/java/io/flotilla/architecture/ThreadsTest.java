@@ -49,6 +49,7 @@ final class ThreadsTest {
           entry("ArchiveLocator", "one at a time"),
           entry("LogRotation", "one"),
           entry("AuditLog", "one"),
+          entry("ClientServer", "one for each node, while a starting node confirms its users"),
           entry("DirectoryRecovery", "the node does not serve"));
 
   /** Clients start nothing in these packages, whose platform threads need no entry. */
